@@ -6,6 +6,7 @@ import type { Index } from '../raft/entry.ts';
 import type { TypedValue } from '../result/typed-reader.ts';
 import type { HistoryPart } from './history-files.ts';
 import { ChangesReader } from './reader.ts';
+import type { ChangeRecord } from './record.ts';
 
 /** How long to wait for a change before it is looked whether anybody wants to know. */
 const WAIT_MS = 5000;
@@ -121,7 +122,7 @@ export class LiveQueries<Parameters> {
         const timeoutMs = after === null ? 0 : WAIT_MS;
         const { records, through } = await this.#source.changes({ after, timeoutMs });
         this.#index = through;
-        for (const { bytes } of records) this.#note(new ChangesReader(bytes));
+        if (records.length > 0) this.#note(records);
         if (after === null) for (const each of this.#followed) each.isOld = true;
         this.#runSome();
         if (records.length > 0) await delay(PAUSE_MS);
@@ -138,13 +139,19 @@ export class LiveQueries<Parameters> {
     this.#isFollowing = false;
   }
 
-  #note({ tables, mayChangeSchema }: ChangesReader): void {
-    const names = tables.map(({ name }) => foldName(name));
+  #note(records: readonly ChangeRecord[]): void {
+    const changed = new Set<string>();
+    let isNewSchema = false;
+    for (const { bytes } of records) {
+      const { tables, mayChangeSchema } = new ChangesReader(bytes);
+      for (const { name } of tables) changed.add(foldName(name));
+      isNewSchema ||= mayChangeSchema;
+    }
+    const names = [...changed];
     for (const followed of this.#followed) {
-      const known = followed.tables;
-      if (mayChangeSchema) followed.tables = null;
-      const isRead = known === null || names.some((name) => known.has(name));
-      if (mayChangeSchema || isRead) followed.isOld = true;
+      if (isNewSchema) followed.tables = null;
+      const { tables } = followed;
+      followed.isOld ||= tables === null || names.some((name) => tables.has(name));
     }
   }
 

@@ -1,0 +1,63 @@
+// node bench/live.ts: what 1,000 live queries cost a node while 64 writers change another table.
+
+import { mkdtempSync, rmSync } from 'node:fs';
+import { Session } from 'node:inspector/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { open } from '../src/index.ts';
+
+const QUERIES = 1000;
+const WRITERS = 64;
+const MEASURED_MS = 10_000;
+
+/** Files of which live queries consist; what they call counts as well. */
+const THEIRS = /\/src\/(?:changes\/live|api\/live|db\/changes)\.ts$/;
+
+const directory = mkdtempSync(join(tmpdir(), 'quorlite-live-'));
+try {
+  await using db = await open({ directory });
+  await db.databases.configure('main', { changes: true });
+  await db.batch(['CREATE TABLE followed(id INTEGER PRIMARY KEY, v)', 'CREATE TABLE other(v)']);
+  await db.execute('INSERT INTO followed(v) VALUES (1)');
+  const ending = new AbortController();
+  let told = 0;
+  const results = Array.from({ length: QUERIES }, (_, at) => {
+    const onChange = (): void => void told++;
+    return db.live(`SELECT v FROM followed WHERE id > ${at}`, [], onChange, ending);
+  });
+  const write = async (until: () => boolean): Promise<number> => {
+    let writes = 0;
+    const writer = async (): Promise<void> => {
+      for (; !until(); writes++) await db.execute('INSERT INTO other VALUES (1)');
+    };
+    await Promise.all(Array.from({ length: WRITERS }, writer));
+    return writes;
+  };
+  await write(() => told === QUERIES);
+  const session = new Session();
+  session.connect();
+  await session.post('Profiler.enable');
+  await session.post('Profiler.start');
+  const end = performance.now() + MEASURED_MS;
+  const writes = await write(() => performance.now() >= end);
+  const { profile } = await session.post('Profiler.stop');
+  const theirs = new Set<number>();
+  // Nodes stand behind those that call them.
+  for (const { id, callFrame, children = [] } of profile.nodes) {
+    if (THEIRS.test(callFrame.url)) theirs.add(id);
+    if (theirs.has(id)) for (const child of children) theirs.add(child);
+  }
+  const deltas = profile.timeDeltas ?? [];
+  const microseconds = (profile.samples ?? []).reduce(
+    (sum, id, at) => sum + (theirs.has(id) ? (deltas[at] ?? 0) : 0),
+    0,
+  );
+  const share = microseconds / (10 * MEASURED_MS);
+  console.log(`${Math.round((writes * 1000) / MEASURED_MS)} writes/s with ${WRITERS} writers`);
+  console.log(`${QUERIES} live queries of another table: ${share.toFixed(1)} % of a core`);
+  ending.abort();
+  await Promise.all(results);
+} finally {
+  rmSync(directory, { recursive: true, force: true });
+}
