@@ -83,7 +83,11 @@ function liveHandler({ answers, followers }: ChangeRoutesOptions): Handler {
       if (method === 'HEAD') answers.empty(response, 200);
       else {
         const events = liveEventsOf(result, first);
-        await answers.stream(response, { contentType: 'text/event-stream' }, Readable.from(events));
+        await answers
+          .stream(response, { contentType: 'text/event-stream' }, Readable.from(events))
+          .catch(() => {
+            // The client has left.
+          });
       }
     } finally {
       result.leave();

@@ -37,7 +37,8 @@ export class NodeAnswer implements StreamPort, Reader {
   }
 
   get writableEnded(): boolean {
-    return this.#response.writableEnded;
+    // A stream that broke off has sent its head: Node throws on a second one.
+    return this.#response.writableEnded || (this.#response.headersSent && this.#response.destroyed);
   }
 
   writeHead(status: number, fields: string[]): void {
