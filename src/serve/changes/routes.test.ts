@@ -3,8 +3,10 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { test } from 'node:test';
 
+import { parseUser } from '../../access/user.ts';
+import { Users } from '../../access/users.ts';
 import type { LiveChange } from '../../changes/live.ts';
-import { setUp } from '../http/server.suite.ts';
+import { get, setUp } from '../http/server.suite.ts';
 import { LiveResult } from './live.ts';
 
 const CHANGE: LiveChange = { added: [{ a: 'secret' }], changed: [], removed: [] };
@@ -18,4 +20,27 @@ test('a client that resets the connection of a live query does not stop the serv
   assert.match(String(await once(socket, 'data')), /^HTTP\/1.1 200/);
   socket.resetAndDestroy();
   await setup.arrived();
+});
+
+test('live queries and requests for records end when the right to read is revoked', async (t) => {
+  const users = new Users([]);
+  const allow = (permission: string): void => {
+    users.follow([parseUser({ username: '*', perms: [permission] })]);
+  };
+  await using setup = await setUp({}, { users });
+  allow('query');
+  setup.database.changes = () => {
+    allow('status');
+    return Promise.resolve({ records: [], through: 9 });
+  };
+  assert.equal((await get(setup, '/db/changes?format=records&since=1')).status, 401);
+  allow('query');
+  setup.database.changes = () => new Promise(() => {});
+  let calls = 0;
+  t.mock.method(LiveResult.prototype, 'next', () => {
+    if (++calls === 2) allow('status');
+    return calls > 2 ? Promise.reject(new Error('the end')) : Promise.resolve(CHANGE);
+  });
+  const { text } = await get(setup, '/db/changes?q=SELECT+1');
+  assert.match(text, /^data: .*\n\nevent: error\ndata: \{"code":"unauthorized"/);
 });

@@ -69,8 +69,8 @@ function eventsHandler({ answers, gate, followers }: ChangeRoutesOptions): Handl
 }
 
 /** The result of the read `q`, and then how it changes. */
-function liveHandler({ answers, followers }: ChangeRoutesOptions): Handler {
-  return async ({ access, database, method, name, parameters, response }) => {
+function liveHandler({ answers, gate, followers }: ChangeRoutesOptions): Handler {
+  return async ({ access, database, method, name, parameters, response, sender }) => {
     checkReadsAll(access, name);
     const key = parameters.key.split(',').filter((column) => column !== '');
     const result = new LiveResult(database, parameters.query ?? '', key);
@@ -82,7 +82,9 @@ function liveHandler({ answers, followers }: ChangeRoutesOptions): Handler {
       const first = await result.next(FIRST_MS);
       if (method === 'HEAD') answers.empty(response, 200);
       else {
-        const events = liveEventsOf(result, first);
+        const events = liveEventsOf(result, first, async () => {
+          checkReadsAll(await gate.admit(sender, false), name);
+        });
         await answers
           .stream(response, { contentType: 'text/event-stream' }, Readable.from(events))
           .catch(() => {
@@ -96,10 +98,16 @@ function liveHandler({ answers, followers }: ChangeRoutesOptions): Handler {
   };
 }
 
-async function* liveEventsOf(result: LiveResult, first: LiveChange | null): AsyncGenerator<string> {
+async function* liveEventsOf(
+  result: LiveResult,
+  first: LiveChange | null,
+  checkRights: () => Promise<void>,
+): AsyncGenerator<string> {
   try {
-    for (let change = first; !result.isOver; change = await result.next(KEEP_ALIVE_MS))
+    for (let change = first; !result.isOver; change = await result.next(KEEP_ALIVE_MS)) {
+      await checkRights();
       yield change === null ? ':\n\n' : `data: ${liveJson(change)}\n\n`;
+    }
   } catch (cause) {
     yield errorEvent(cause);
   }
@@ -127,7 +135,7 @@ async function* eventsOf(follower: Follower, first: News | null): AsyncGenerator
 }
 
 /** The next records as they are kept, for clients of ours: one answer for each request. */
-function recordsHandler({ answers }: ChangeRoutesOptions): Handler {
+function recordsHandler({ answers, gate }: ChangeRoutesOptions): Handler {
   return async (exchange) => {
     const { access, database, name, parameters, response } = exchange;
     const { since, timeoutMs } = parameters;
@@ -135,6 +143,8 @@ function recordsHandler({ answers }: ChangeRoutesOptions): Handler {
     const start = since === '' ? null : parsePosition(since);
     const after = start === null ? null : start.index - 1;
     const part = await database.changes({ after, timeoutMs, reader: response });
+    // Rights may have been revoked during the wait.
+    checkReadsAll(await gate.admit(exchange.sender, false), name);
     const fields = { contentType: 'application/octet-stream', index: part.through };
     answers.pieces(response, 200, fields, [encodeRecords(part.records)]);
   };
