@@ -39,6 +39,8 @@ export class ChangeRecorder {
   /** By name; null: they have to be read. */
   #tables: ReadonlyMap<string, WrittenTable> | null = null;
   #schemaVersion = '';
+  /** `#schemaVersion` has to be compared with that of the database. */
+  #mayBeStale = false;
   /** Where the transaction under way begins, and the statement. */
   #transaction = 0;
   #statement = 0;
@@ -74,8 +76,17 @@ export class ChangeRecorder {
     return this.#writer.take();
   }
 
+  /** Another connection may have changed the schema since the last transaction of this one. */
+  recheckSchema(): void {
+    this.#mayBeStale = true;
+  }
+
   /** A statement that may write begins. */
   begin(): void {
+    if (this.#mayBeStale) {
+      if (this.#asOwner(() => this.#readVersion()) !== this.#schemaVersion) this.#tables = null;
+      this.#mayBeStale = false;
+    }
     this.#tables ??= this.#asOwner(() => this.#readTables());
     this.#statement = this.#writer.length;
   }
@@ -172,9 +183,13 @@ export class ChangeRecorder {
 
   #readTables(): ReadonlyMap<string, WrittenTable> {
     const connection = this.#open();
-    this.#schemaVersion = textFrom(connection, 'PRAGMA schema_version');
+    this.#schemaVersion = this.#readVersion();
     const rows = JSON.parse(textFrom(connection, SELECT_TABLES)) as readonly TableRow[];
     return new Map(rows.map((row) => [row[0], { bytes: encodeTable(tableOf(row)), place: -1 }]));
+  }
+
+  #readVersion(): string {
+    return textFrom(this.#open(), 'PRAGMA schema_version');
   }
 
   #open(): Connection {

@@ -2,7 +2,9 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { test } from 'node:test';
 
-import { clock, madeGroup, type TestGroup } from './group.suite.ts';
+import { ChangesReader } from '../changes/reader.ts';
+import { unpackBody } from './entry.ts';
+import { clock, LONG, madeGroup, type TestGroup } from './group.suite.ts';
 
 /** A group with a table that takes some MB. */
 function largeGroup(): TestGroup {
@@ -41,4 +43,18 @@ test('sorts are in files when they are large', () => {
   assert.equal(leader.value(sql), 1_250_025_000);
   fs.rmdirSync(leader.directory);
   assert.equal(leader.value(sql), 'disk');
+});
+
+test('a long write records its rows after another connection has changed the schema', () => {
+  const group = madeGroup(1);
+  group.write([LONG]);
+  group.write(['CREATE TABLE fresh(b)']);
+  group.commit();
+  const before = group.committed;
+  group.write([LONG.replace('INTO t', 'INTO fresh')]);
+  group.commit();
+  const [record] = group.leader.machine.changes.read(before)?.records ?? [];
+  const bytes = record === undefined ? null : unpackBody(record);
+  assert(bytes instanceof Uint8Array);
+  assert.equal(new ChangesReader(bytes).tables[0]?.name, 'fresh');
 });

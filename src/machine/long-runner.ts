@@ -211,6 +211,7 @@ export class LongRunner {
     this.#term = job.term;
     this.#maxBytes = job.maxBytes;
     this.#recordsRows = job.recordsRows;
+    this.#recorder.recheckSchema();
     this.#clockMs = job.clockMs;
     this.#reader.begin(job);
     this.#memory ??= new SharedArrayBuffer(CHANGED_BYTES_MAX);
