@@ -22,6 +22,9 @@ const STATUS_MEMORY_USED = 99;
 const ERROR_ACTION = 148;
 const FAIL = 3;
 
+/** Where it has the bit `usesStmtJournal`. */
+const STATEMENT_JOURNAL = { byte: 152, bit: 0x20 } as const;
+
 /**
  * A prepared statement and the row that it stands on. Made by `Connection.prepare`:
  *
@@ -42,7 +45,10 @@ export class Statement implements RowSource {
   readonly parameterNames: readonly (string | null)[];
   /** A change of the schema can change it, in the first `step` of an execution. */
   columnCount: number;
-  /** After an error: what it had changed before stays, by ON CONFLICT FAIL or RAISE(FAIL). */
+  /**
+   * After an error: what it had changed before stays, by ON CONFLICT FAIL or RAISE(FAIL), or in a
+   * transaction because SQLite expected no error and kept no statement journal.
+   */
   hasKeptChanges = false;
   start = 0;
   length = 0;
@@ -148,7 +154,11 @@ export class Statement implements RowSource {
       return false;
     }
     const error = this.#instance.error(this.#db, code);
-    this.hasKeptChanges = this.#instance.heap.bytes[address + ERROR_ACTION] === FAIL;
+    const { bytes } = this.#instance.heap;
+    const hasJournal =
+      ((bytes[address + STATEMENT_JOURNAL.byte] ?? 0) & STATEMENT_JOURNAL.bit) !== 0;
+    const canUndo = hasJournal || c.sqlite3_get_autocommit(this.#db) !== 0;
+    this.hasKeptChanges = bytes[address + ERROR_ACTION] === FAIL || !canUndo;
     this.reset();
     throw error;
   }

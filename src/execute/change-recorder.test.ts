@@ -185,3 +185,15 @@ test('who carries the changes out has the same tables, whatever fails or is undo
   }
   assert.ok(errors > 100 && changes > 100, `${errors} errors, ${changes} changes`);
 });
+
+test('rows that a failed statement leaves in a transaction are recorded', () => {
+  const database = new Followed();
+  database.run(['CREATE TABLE s(a INT) STRICT', 'CREATE TABLE t(a INTEGER PRIMARY KEY)']);
+  for (const into of ['INTO s', 'INTO t', 'OR IGNORE INTO t', 'OR REPLACE INTO t']) {
+    const sql = `INSERT ${into} VALUES (1), ('x')`;
+    for (const said of [[sql], ['BEGIN', sql, 'COMMIT']]) {
+      database.run(said);
+      database.follow(said.join('; '));
+    }
+  }
+});
