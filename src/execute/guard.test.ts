@@ -84,3 +84,18 @@ test('a column can be dropped, whatever its name is', () => {
   assert.doesNotMatch(JSON.stringify(client.run(said)), /error/);
   assert.deepEqual(client.rows("SELECT name FROM pragma_table_info('t')"), [['a']]);
 });
+
+test('run() drops what a request creates in temp by a qualified name', () => {
+  for (const sql of [
+    'CREATE TABLE temp.t(a)',
+    'CREATE VIEW temp.t AS SELECT 1',
+    'CREATE TRIGGER temp.r BEFORE INSERT ON t BEGIN SELECT RAISE(IGNORE); END',
+  ]) {
+    const client = new Client();
+    assert.doesNotMatch(JSON.stringify(client.run(['CREATE TABLE t(a)', sql])), /error/);
+    const results = client.run(['INSERT INTO t VALUES (7)', 'SELECT a FROM main.t'], {
+      rows: true,
+    });
+    assert.deepEqual((results.at(-1) as { values: unknown }).values, [[7]], sql);
+  }
+});

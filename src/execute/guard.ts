@@ -19,8 +19,7 @@ const IGNORE = 2;
 /** Action codes of https://www.sqlite.org/c3ref/c_alter_table.html. */
 const ACTION = {
   createTable: 2,
-  createTempIndex: 3,
-  createTempView: 6,
+  insert: 18,
   pragma: 19,
   select: 21,
   transaction: 22,
@@ -36,6 +35,9 @@ const ACTION = {
  * ALTER TABLE, and of virtual tables.
  */
 const SCHEMA_CHANGES: ReadonlySet<number> = new Set([1, 2, 7, 8, 10, 11, 16, 17, 26, 29, 30]);
+
+/** Gets a row for each new object. SQLite uses both names for the temporary one. */
+const SCHEMA_TABLE = /^sqlite_(?:temp_)?master$/;
 
 /** The same for what is not there. */
 const NOT_PERMITTED =
@@ -243,7 +245,8 @@ export class Guard {
       observed.control = 'SAVEPOINT';
       observed.savepoint = { operation: first, name: foldName(second ?? '') };
     }
-    if (action >= ACTION.createTempIndex && action <= ACTION.createTempView)
+    // Not by the action codes for TEMP: SQLite does not use them for CREATE TABLE temp.t.
+    if (action === ACTION.insert && database === 'temp' && SCHEMA_TABLE.test(first))
       observed.createsTemporary = true;
     return OK;
   }
