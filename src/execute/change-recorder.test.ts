@@ -197,3 +197,14 @@ test('rows that a failed statement leaves in a transaction are recorded', () => 
     }
   }
 });
+
+test('temporary tables with the names of PRAGMA functions hide no changes', () => {
+  const database = new Followed();
+  database.run([
+    'CREATE TEMP TABLE pragma_table_list(name, schema, type)',
+    'CREATE TEMP TABLE pragma_table_xinfo(name, pk, hidden)',
+    'CREATE TABLE t(a)',
+    'INSERT INTO t VALUES (1)',
+  ]);
+  database.follow('temporary tables');
+});

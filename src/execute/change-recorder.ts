@@ -12,8 +12,9 @@ const BYTES_MAX = 268_435_456;
 /** The tables that clients made, not those that belong to virtual tables. */
 const SELECT_TABLES = `
   SELECT json_group_array(json_array(name, json((
-    SELECT json_group_array(json_array(name, pk, hidden)) FROM pragma_table_xinfo(l.name, 'main')
-  )))) FROM pragma_table_list AS l
+    SELECT json_group_array(json_array(name, pk, hidden))
+    FROM main.pragma_table_xinfo(l.name, 'main')
+  )))) FROM main.pragma_table_list AS l
   WHERE schema = 'main' AND type = 'table' AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\'`;
 
 type TableRow = readonly [

@@ -8,7 +8,7 @@ const NAMES = `
     json_group_array(lower(name)) FILTER (WHERE type = 'table'),
     json_group_array(lower(name)) FILTER (WHERE type = 'view'),
     json_group_array(lower(name)) FILTER (WHERE type = 'trigger'),
-    json((SELECT json_group_array(lower(name)) FROM pragma_table_list
+    json((SELECT json_group_array(lower(name)) FROM main.pragma_table_list
           WHERE schema = 'main' AND type = 'shadow')))
   FROM sqlite_schema`;
 
