@@ -29,11 +29,17 @@ export class TransactionReader {
   readonly #wants: (change: Change) => boolean;
   readonly #start: Position;
   #changes: Change[] = [];
+  #isInTransaction = false;
 
   /** `start`: from `parsePosition`. What `wants` does not is left out. */
   constructor(start: Position, wants: (change: Change) => boolean) {
     this.#start = start;
     this.#wants = wants;
+  }
+
+  /** The last record ended within a transaction: a reader that resumes there misses changes. */
+  get isInTransaction(): boolean {
+    return this.#isInTransaction;
   }
 
   /** The transactions that end with `record`, and parts of others. Empty ones are left out. */
@@ -45,6 +51,7 @@ export class TransactionReader {
       if (last !== null && last.length > 0)
         yield { id: `${index}.${count}`, timeMs, changes: last };
       last = null;
+      this.#isInTransaction = change !== null;
       if (change === null) {
         count++;
         last = this.#changes;

@@ -137,7 +137,9 @@ export class Delivery {
       after = through;
       if (until === Infinity) until = performance.now() + sink.batchDelayMs;
       const isFull = entries.length >= sink.batchSize || performance.now() >= until;
-      if (parts.length > 0 || (entries.length > 0 && !isFull && !signal.aborted)) continue;
+      // The history has whole transactions only: the rest comes without a wait.
+      if (transactions.isInTransaction && records.length > 0) continue;
+      if (entries.length > 0 && !isFull && !signal.aborted) continue;
       const encoded = entries.length === 0 ? null : ENVELOPES[sink.envelope](entries, source);
       return { encoded, through };
     }

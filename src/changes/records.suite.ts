@@ -1,0 +1,20 @@
+import { ValueRow } from '../result/value-row.suite.ts';
+import type { HistoryPart } from './history-files.ts';
+import { encodeTable } from './table.ts';
+import { ChangesWriter } from './writer.ts';
+
+/** The next entry of one transaction, which inserts a row in each of the entries 1 to 3. */
+export function splitChanges({ after }: { readonly after: number | null }): Promise<HistoryPart> {
+  const writer = new ChangesWriter(1);
+  const columns = [{ name: 'v', keyPlace: 0, isGenerated: false }];
+  const table = { bytes: encodeTable({ name: 't', columns }), place: -1 };
+  for (const value of [1, 2, 3]) writer.insert(table, BigInt(value), new ValueRow([value]));
+  writer.end();
+  const index = (after ?? 0) + 1;
+  const bytes = writer.take()[index - 1];
+  if (bytes === undefined) return Promise.resolve({ records: [], through: 3 });
+  return Promise.resolve({
+    records: [{ index, clockMs: 0, compression: 0, bytes }],
+    through: index,
+  });
+}
