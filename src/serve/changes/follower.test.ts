@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { WebSocket } from 'ws';
 
 import { accessOf, FULL_ACCESS } from '../../access/access.ts';
+import { splitChanges } from '../../changes/records.suite.ts';
 import { ChangesWriter } from '../../changes/writer.ts';
 import type { Database } from '../../db/database.ts';
 import { get, setUp } from '../http/server.suite.ts';
@@ -74,4 +75,16 @@ test('a WebSocket gets a message for each transaction', async () => {
   const refused = new WebSocket(`ws://${setup.server.address}/db/changes?since=x`);
   const [error] = (await once(refused, 'error')) as [Error];
   assert.match(error.message, /400/);
+});
+
+test('next() gives no id to resume from within a transaction', async () => {
+  const database = { changes: splitChanges } as unknown as Database;
+  const follower = new Follower({
+    database,
+    name: 'main',
+    since: '0',
+    tables: [],
+    access: () => FULL_ACCESS,
+  });
+  for (const id of [null, null, '3']) assert.equal((await follower.next())?.id, id);
 });

@@ -75,7 +75,8 @@ export class Follower {
     checkReadsAll(await access(), name);
     this.#after = through;
     const transactions = records.flatMap((record) => [...this.#transactions.read(record)]);
-    const id = through < this.#start ? null : String(through);
+    const canResume = through >= this.#start && !this.#transactions.isInTransaction;
+    const id = canResume ? String(through) : null;
     return { transactions, id, index: through };
   }
 }
