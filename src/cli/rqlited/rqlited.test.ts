@@ -101,3 +101,8 @@ test('takePeers() reads where the members are now, once', async () => {
     await rm(data, { recursive: true });
   }
 });
+
+test('only -raft-snap shortens the log that stays after a checkpoint', () => {
+  assert.equal(settings('/data').trailingBytes, 16 * 2 ** 20);
+  assert.equal(settings('-raft-snap 100 /data').trailingBytes, 6400);
+});

@@ -110,7 +110,9 @@ export function settingsFrom(flags: Flags, options: ServeOptions, logger: Logger
     joinAs: flags.get('join-as') ?? null,
     joinTimeoutMs: bootstrapExpect > 0 && timeout > 0 ? timeout : settings.joinTimeoutMs,
     persist: { intervalMs: time('raft-snap-int', SNAPSHOT.intervalMs), entries },
-    trailingBytes: Math.min(trailingBytes, entries * TRAILING_BYTES_PER_ENTRY),
+    trailingBytes: flags.has('raft-snap')
+      ? Math.min(trailingBytes, entries * TRAILING_BYTES_PER_ENTRY)
+      : trailingBytes,
     http: http && {
       ...http,
       allowAnonymous: true,
