@@ -35,6 +35,7 @@ export const accessOptions: OptionTable<AccessOptions> = {
   token: optional(secret('token'), { group: ACCESS, about: 'sent as Authorization: Bearer' }),
   user: optional(userName(), {
     group: ACCESS,
-    about: 'a user of the nodes, whose password is asked for; name:password only as a variable',
+    about:
+      'a user of the nodes, whose password is asked for; or name:password, safer as a variable',
   }),
 };
