@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { setImmediate as immediate } from 'node:timers/promises';
 
+import { QuorliteError } from '../base/errors.ts';
 import { ValueRow } from '../result/value-row.suite.ts';
 import type { HistoryPart } from './history-files.ts';
-import { LiveQueries, type LiveRows } from './live.ts';
+import { type LiveChange, LiveQueries, type LiveRows } from './live.ts';
 import { encodeTable } from './table.ts';
 import { ChangesWriter } from './writer.ts';
 
@@ -80,4 +81,93 @@ test('a thousand queries run only when their table changes', async () => {
   assert.equal(source.reads, before + QUERIES);
   for (const end of ends) end();
   source.change('busy');
+});
+
+/** Follows queries of a database whose answers the test decides. */
+class Scene {
+  table = 'a';
+  values: LiveRows['values'] = [1];
+  readonly told: LiveChange[] = [];
+  readonly errors: unknown[] = [];
+  /** Delays the answer to a read. */
+  onRead: (sql: string) => Promise<void> = () => Promise.resolve();
+  #asked: PromiseWithResolvers<HistoryPart> | null = null;
+  readonly #context: TestContext;
+  readonly #queries = new LiveQueries<readonly []>({
+    changes: ({ after }) => {
+      if (after === null) return Promise.resolve({ records: [], through: 1 });
+      this.#asked = Promise.withResolvers();
+      return this.#asked.promise;
+    },
+    read: async (sql) => {
+      let values = sql.includes('tables_used') ? [this.table] : this.values;
+      if (sql.includes('pragma_table_list')) values = [];
+      await this.onRead(sql);
+      return { columns: ['v'], values };
+    },
+  });
+
+  constructor(context: TestContext) {
+    this.#context = context;
+  }
+
+  add(sql = 'SELECT v FROM shown'): void {
+    this.#context.after(
+      this.#queries.add({
+        sql,
+        parameters: [],
+        key: [],
+        onChange: (change) => this.told.push(change),
+        onError: (error) => this.errors.push(error),
+      }),
+    );
+  }
+
+  /** Answers the next request for changes. */
+  async tell(news: Uint8Array | Error): Promise<void> {
+    await this.until(() => this.#asked !== null);
+    const record = { index: 2, clockMs: 0, compression: 0 };
+    if (news instanceof Error) this.#asked?.reject(news);
+    else this.#asked?.resolve({ records: [{ ...record, bytes: news }], through: 2 });
+    this.#asked = null;
+    await immediate();
+  }
+
+  /** Changes the result, and waits until `news` has made that known. */
+  async change(values: LiveRows['values'], news: Uint8Array | Error): Promise<void> {
+    await this.until(() => this.told.length > 0);
+    const { length } = this.told;
+    this.values = values;
+    await this.tell(news);
+    await this.until(() => this.told.length > length);
+  }
+
+  async until(isTrue: () => boolean): Promise<void> {
+    for (const end = performance.now() + 3000; !isTrue(); await immediate())
+      assert.ok(performance.now() < end, `timed out: ${String(isTrue)}`);
+  }
+}
+
+test('the tables of a query are looked up again when changes are missing', async (t) => {
+  const scene = new Scene(t);
+  scene.add();
+  await scene.until(() => scene.told.length === 1);
+  scene.table = 'b';
+  await scene.change([2], new QuorliteError('not-kept', 'another file was loaded'));
+  await scene.change([3], insertInto('b'));
+});
+
+test('the tables of a query are looked up again when the schema changes meanwhile', async (t) => {
+  const scene = new Scene(t);
+  const writer = new ChangesWriter(1000);
+  writer.schema('CREATE VIEW shown AS SELECT v FROM b');
+  scene.onRead = async (sql) => {
+    if (!sql.includes('tables_used') || scene.table === 'b') return;
+    scene.table = 'b';
+    scene.values = [2];
+    await scene.tell(writer.take()[0] ?? new Uint8Array());
+  };
+  scene.add();
+  await scene.until(() => scene.told.length === 2);
+  await scene.change([3], insertInto('b'));
 });

@@ -31,6 +31,9 @@ const TABLES = `SELECT DISTINCT lower(s.tbl_name) FROM tables_used(?1) AS u
 const VIRTUAL = `SELECT name FROM pragma_table_list
   WHERE type = 'virtual' AND instr(lower(?1), lower(name)) > 0`;
 
+/** The tables of a query while they are looked up. */
+const ALL_TABLES = { has: (): boolean => true };
+
 /** The result of a read. */
 export interface LiveRows {
   readonly columns: readonly string[];
@@ -81,7 +84,7 @@ type Rows = ReadonlyMap<string, readonly [text: string, row: LiveRow]>;
 interface Followed<Parameters> {
   readonly query: LiveQuery<Parameters>;
   /** Null: they have to be looked up. */
-  tables: ReadonlySet<string> | null;
+  tables: Pick<ReadonlySet<string>, 'has'> | null;
   /** Null: nobody has heard of it yet. */
   rows: Rows | null;
   /** Something that it reads has changed since it ran. */
@@ -123,7 +126,7 @@ export class LiveQueries<Parameters> {
         const { records, through } = await this.#source.changes({ after, timeoutMs });
         this.#index = through;
         if (records.length > 0) this.#note(records);
-        if (after === null) for (const each of this.#followed) each.isOld = true;
+        if (after === null) this.#forgetTables();
         this.#runSome();
         if (records.length > 0) await delay(PAUSE_MS);
       } catch (error) {
@@ -155,6 +158,14 @@ export class LiveQueries<Parameters> {
     }
   }
 
+  /** Anything may have changed, also the schema. */
+  #forgetTables(): void {
+    for (const followed of this.#followed) {
+      followed.tables = null;
+      followed.isOld = true;
+    }
+  }
+
   #runSome(): void {
     const index = this.#index;
     if (index === null) return;
@@ -169,9 +180,14 @@ export class LiveQueries<Parameters> {
     this.#running++;
     followed.isRunning = true;
     followed.isOld = false;
+    followed.tables ??= ALL_TABLES;
     try {
       const rows = rowsOf(await this.#source.read(sql, parameters, index), key);
-      followed.tables ??= await this.#tablesOf(sql, index);
+      if (followed.tables === ALL_TABLES) {
+        const tables = await this.#tablesOf(sql, index);
+        // Not when the schema has changed meanwhile.
+        if (followed.tables === ALL_TABLES) followed.tables = tables;
+      }
       const change = differenceOf(followed.rows, rows);
       followed.rows = rows;
       if (change !== null && this.#followed.has(followed)) onChange(change);
