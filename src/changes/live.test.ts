@@ -171,3 +171,11 @@ test('the tables of a query are looked up again when the schema changes meanwhil
   await scene.until(() => scene.told.length === 2);
   await scene.change([3], insertInto('b'));
 });
+
+test('a query ends when its database is dropped', async (t) => {
+  const scene = new Scene(t);
+  scene.add();
+  const error = new QuorliteError('unknown-database', 'the database was dropped');
+  await scene.tell(error);
+  assert.deepEqual(scene.errors, [error]);
+});

@@ -130,8 +130,9 @@ export class LiveQueries<Parameters> {
         this.#runSome();
         if (records.length > 0) await delay(PAUSE_MS);
       } catch (error) {
-        const isNever = error instanceof QuorliteError && error.code === 'not-kept';
-        if (isNever && after === null)
+        const code = error instanceof QuorliteError ? error.code : null;
+        const isRefused = code === 'unknown-database' || code === 'unauthorized';
+        if (isRefused || (code === 'not-kept' && after === null))
           for (const followed of this.#followed) this.#fail(followed, error);
         // Changes may be missing: everything runs again.
         this.#index = null;
