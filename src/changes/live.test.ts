@@ -179,3 +179,12 @@ test('a query ends when its database is dropped', async (t) => {
   await scene.tell(error);
   assert.deepEqual(scene.errors, [error]);
 });
+
+test('equal rows take linear time', async (t) => {
+  const scene = new Scene(t);
+  scene.values = Array.from({ length: 10_000 }, () => 1);
+  const before = process.cpuUsage();
+  scene.add();
+  await scene.until(() => scene.told[0]?.added.length === 10_000);
+  assert.ok(process.cpuUsage(before).user < 1_000_000);
+});

@@ -232,13 +232,14 @@ function rowsOf({ columns, values }: LiveRows, given: readonly string[]): Rows {
   if (places.includes(-1))
     throw new QuorliteError('invalid-request', `The result has no column ${given.join(' or ')}`);
   const rows = new Map<string, readonly [string, LiveRow]>();
+  const counts = new Map<string, number>();
   for (let at = 0; at < values.length; at += width) {
     const row = values.slice(at, at + width);
     const key = textOf(places.map((place) => row[place] ?? null));
     // Equal ones are told apart by their number.
-    let unique = key;
-    for (let count = 2; rows.has(unique); count++) unique = `${key} ${count}`;
-    rows.set(unique, [
+    const count = (counts.get(key) ?? 0) + 1;
+    counts.set(key, count);
+    rows.set(`${key} ${count}`, [
       textOf(row),
       Object.fromEntries(columns.map((name, i) => [name, row[i] ?? null])),
     ]);
