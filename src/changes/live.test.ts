@@ -188,3 +188,11 @@ test('equal rows take linear time', async (t) => {
   await scene.until(() => scene.told[0]?.added.length === 10_000);
   assert.ok(process.cpuUsage(before).user < 1_000_000);
 });
+
+test('NULL and the infinities are different values', async (t) => {
+  const scene = new Scene(t);
+  scene.values = [null];
+  scene.add();
+  await scene.change([Infinity], insertInto('a'));
+  await scene.change([-Infinity], insertInto('a'));
+});

@@ -250,7 +250,8 @@ function rowsOf({ columns, values }: LiveRows, given: readonly string[]): Rows {
 function textOf(values: readonly TypedValue[]): string {
   return JSON.stringify(
     values.map((value) => {
-      if (typeof value === 'bigint') return [String(value)];
+      if (typeof value === 'bigint' || value === Infinity || value === -Infinity)
+        return [String(value)];
       return value instanceof Uint8Array ? { hex: Buffer.from(value).toString('hex') } : value;
     }),
   );
