@@ -196,3 +196,20 @@ test('NULL and the infinities are different values', async (t) => {
   await scene.change([Infinity], insertInto('a'));
   await scene.change([-Infinity], insertInto('a'));
 });
+
+test('slow queries of a busy table leave later ones their turn', async (t) => {
+  const scene = new Scene(t);
+  const running: (() => void)[] = [];
+  let hasRun = false;
+  scene.onRead = (sql) => {
+    hasRun ||= sql === 'last';
+    return sql === 'slow' ? new Promise((resolve) => running.push(resolve)) : Promise.resolve();
+  };
+  for (let i = 0; i < 8; i++) scene.add('slow');
+  scene.add('last');
+  for (let i = 0; i < 8; i++) {
+    await scene.tell(insertInto('a'));
+    running.shift()?.();
+  }
+  assert.ok(hasRun);
+});

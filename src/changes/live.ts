@@ -195,6 +195,8 @@ export class LiveQueries<Parameters> {
     } catch (error) {
       this.#fail(followed, error);
     }
+    // It goes to the end of the queue, or the first queries could take all turns.
+    if (this.#followed.delete(followed)) this.#followed.add(followed);
     this.#running--;
     this.#runSome();
     await delay(AGAIN_MS);
