@@ -27,7 +27,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
 
   storage: { imports: ['base', 'raft'] },
   // Values are written as in results (`result`); entries (`raft`) have changes.
-  changes: { imports: ['base', 'raft', 'result', 'storage'] },
+  changes: { imports: ['base', 'raft', 'result', 'sql', 'storage'] },
   // Listeners for nodes (`peer`) and clients (`serve`) use it; a node is given it (`host`, `db`).
   tls: { imports: ['base'] },
   peer: { imports: ['base', 'raft', 'tls'] },

@@ -43,9 +43,9 @@ class Source {
       : new Promise((resolve) => (this.#tell = resolve));
 
   readonly read = (sql: string): Promise<LiveRows> => {
+    if (sql.includes('pragma_table_list')) return Promise.resolve({ columns: ['t'], values: [] });
     if (sql.includes('tables_used'))
       return Promise.resolve({ columns: ['t'], values: ['watched'] });
-    if (sql.includes('pragma_table_list')) return Promise.resolve({ columns: ['t'], values: [] });
     this.reads++;
     return Promise.resolve({ columns: ['id', 'v'], values: [1, this.#through] });
   };

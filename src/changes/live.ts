@@ -4,6 +4,7 @@ import { QuorliteError } from '../base/errors.ts';
 import { foldName } from '../base/text.ts';
 import type { Index } from '../raft/entry.ts';
 import type { TypedValue } from '../result/typed-reader.ts';
+import { StatementSplitter } from '../sql/splitter.ts';
 import type { HistoryPart } from './history-files.ts';
 import { ChangesReader } from './reader.ts';
 import type { ChangeRecord } from './record.ts';
@@ -27,9 +28,17 @@ const ROWS_MAX = 10_000;
 const TABLES = `SELECT DISTINCT lower(s.tbl_name) FROM tables_used(?1) AS u
   JOIN sqlite_schema AS s ON s.name = u.name WHERE u.schema = 'main'`;
 
-/** Virtual tables whose names stand in a statement. */
-const VIRTUAL = `SELECT name FROM pragma_table_list
-  WHERE type = 'virtual' AND instr(lower(?1), lower(name)) > 0`;
+/**
+ * The tables that a statement reads and whose changes are not recorded. A program names a virtual
+ * table by its address only, which is the same in all programs of a connection.
+ */
+const UNRECORDED = `
+  WITH opened AS MATERIALIZED (SELECT p4 FROM bytecode(?1) WHERE opcode = 'VOpen')
+  SELECT name FROM pragma_table_list AS l WHERE CASE
+    WHEN type = 'virtual' AND EXISTS (SELECT 1 FROM opened) THEN EXISTS (
+      SELECT 1 FROM bytecode(format('SELECT * FROM "%w"', l.name)) WHERE p4 IN opened)
+    WHEN type = 'shadow' OR name GLOB 'sqlite_*' THEN lower(name) IN (${TABLES})
+  END`;
 
 /** The tables of a query while they are looked up. */
 const ALL_TABLES = { has: (): boolean => true };
@@ -206,12 +215,16 @@ export class LiveQueries<Parameters> {
 
   /** @throws {QuorliteError} when changes of some cannot be noticed */
   async #tablesOf(sql: string, index: number): Promise<ReadonlySet<string>> {
-    const [names, virtual] = await Promise.all(
-      [TABLES, VIRTUAL].map((select) => this.#source.read(select, [sql], index)),
+    // SQLite names the tables of the first statement only.
+    const splitter = new StatementSplitter();
+    if (splitter.push(sql).length + (splitter.finish() === null ? 0 : 1) > 1)
+      throw new QuorliteError('invalid-request', 'Cannot follow more than one statement');
+    const [names, unrecorded] = await Promise.all(
+      [TABLES, UNRECORDED].map((select) => this.#source.read(select, [sql], index)),
     );
-    const [table] = virtual?.values ?? [];
+    const [table] = unrecorded?.values ?? [];
     if (table === undefined) return new Set(names?.values.map(String));
-    const reason = 'changes of virtual tables are not kept';
+    const reason = 'changes of virtual tables and internal tables are not kept';
     const text = `Cannot follow a result of ${String(table)}: ${reason}`;
     throw new QuorliteError('invalid-request', text);
   }

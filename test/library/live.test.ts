@@ -66,6 +66,15 @@ test('live() tells how a result changes, in this process and over HTTP', async (
   await assert.rejects(follow(db, 'SELECT nope FROM city').ended, { message: /no such column/ });
   await db.execute('CREATE VIRTUAL TABLE docs USING fts5(text)');
   await assert.rejects(follow(db, 'SELECT * FROM docs').ended, { message: /virtual tables/ });
+  await db.batch([
+    'CREATE VIEW found AS SELECT * FROM docs',
+    'CREATE TABLE counted (id INTEGER PRIMARY KEY AUTOINCREMENT)',
+  ]);
+  for (const from of ['found', 'docs_content', 'sqlite_sequence', 'other; SELECT * FROM city'])
+    await assert.rejects(follow(db, `SELECT * FROM ${from}`).ended, { message: /Cannot follow/ });
+  const named = follow(db, "SELECT value AS docs FROM json_each('[1]');");
+  assert.deepEqual((await named.next()).added, [{ docs: 1 }]);
+  named.end();
   await assert.rejects(follow(db, 'SELECT id FROM city', ['x']).ended, { message: /no column x/ });
   const events = await fetch(`${url}/db/changes?q=SELECT+name+FROM+city`);
   const reader = (events.body as ReadableStream<Uint8Array>).getReader();
