@@ -105,6 +105,9 @@ export class Sinks {
       source: { database: info.name, node: node.id, sink },
       place: { database: info.name, directory },
       save: async (position, timeoutMs) => {
+        // A position would create a removed sink again, without a URL.
+        const current = node.databases.known().find((known) => known.name === info.name);
+        if (current?.settings.sinks[name] === undefined) return;
         const change = { sinks: { [name]: { position } } };
         await node.databases.configure(info.name, change, timeoutMs);
       },

@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { silentLogger } from '../base/logger.ts';
+import type { Database } from '../db/database.ts';
+import type { RunningNode } from '../db/node.ts';
+import { Sinks } from './sinks.ts';
+
+test('run() saves no position for a sink that was removed', async (t) => {
+  const end = new AbortController();
+  let sinks: object = { out: { url: 'stdout:' } };
+  const changes: Database['changes'] = ({ reader }) =>
+    new Promise((resolve) => {
+      sinks = {};
+      end.abort();
+      reader?.whenLeft(() => {
+        resolve({ records: [], through: 5 });
+      });
+    });
+  const databases = {
+    known: () => [{ id: 1, name: 'main', settings: { sinks } }],
+    find: () => ({ changes, leader: () => ({ id: 'a' }) }),
+    configure: t.mock.fn(),
+  };
+  const node = { id: 'a', databases } as unknown as RunningNode;
+  await new Sinks({ directory: '', own: null, logger: silentLogger }).run(node, end.signal);
+  assert.equal(databases.configure.mock.callCount(), 0);
+});
