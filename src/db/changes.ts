@@ -18,6 +18,9 @@ const ASK_MS = 5000;
 /** Asks a node after which entry it keeps all changes, instead of for those after one. */
 const OLDEST: Index = -1;
 
+/** A part ends after this many bytes: a compressed megabyte can hold gigabytes of rows. */
+const UNPACKED_BYTES_MAX = 4_194_304;
+
 /** What a client wants to know. */
 export interface ChangesRequest {
   /** The entry after which the changes are wanted; 0: all that are kept; null: those after now. */
@@ -60,7 +63,7 @@ export class Changes {
     for (let index = after === 0 ? await this.#oldest() : after; ;) {
       const part = await this.#next(index);
       index = Math.max(index, part.through);
-      if (part.records.length > 0) return { records: part.records.map(unpack), through: index };
+      if (part.records.length > 0) return unpackSome({ records: part.records, through: index });
       if (index > replica.applied) await this.#checkExists(index);
       const isNewer = await this.#wait(index + 1, deadline - clock.now(), reader);
       if (!isNewer) return { records: [], through: index };
@@ -170,6 +173,19 @@ export class Changes {
 function notKept(reason: string): QuorliteError {
   const remedy = 'Begin with a backup, and go on after the entry that it has';
   return new QuorliteError('not-kept', `Cannot give the changes: ${reason}. ${remedy}`);
+}
+
+/** The first records of `part`, at least one. */
+function unpackSome(part: HistoryPart): HistoryPart {
+  const records = [];
+  let bytes = 0;
+  for (const packed of part.records) {
+    if (bytes >= UNPACKED_BYTES_MAX) return { records, through: packed.index - 1 };
+    const record = unpack(packed);
+    records.push(record);
+    bytes += record.bytes.length;
+  }
+  return { records, through: part.through };
 }
 
 function unpack(record: HistoryPart['records'][number]): HistoryPart['records'][number] {
