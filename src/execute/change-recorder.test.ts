@@ -208,3 +208,16 @@ test('temporary tables with the names of PRAGMA functions hide no changes', () =
   ]);
   database.follow('temporary tables');
 });
+
+test('statements that leave the schema as it is are no changes after VACUUM', () => {
+  const database = new Followed();
+  database.run(['CREATE TABLE t(a)', 'INSERT INTO t VALUES (1)']);
+  database.take();
+  database.run([
+    'VACUUM',
+    'CREATE TABLE IF NOT EXISTS t(a)',
+    'VACUUM',
+    'CREATE TABLE temp.t AS SELECT 2',
+  ]);
+  assert.deepEqual(database.take(), []);
+});

@@ -77,7 +77,7 @@ export class ChangeRecorder {
     return this.#writer.take();
   }
 
-  /** Another connection may have changed the schema since the last transaction of this one. */
+  /** Another connection, or VACUUM, may have changed the version of the schema. */
   recheckSchema(): void {
     this.#mayBeStale = true;
   }

@@ -61,6 +61,7 @@ export class Executor {
     const binding = bindingOf(statement.parameterNames, given, used);
     this.#changesBefore = connection.totalChanges;
     const recorder = isRead ? null : this.#session.recorder;
+    if (compiled.schemaChange !== null) recorder?.recheckSchema();
     recorder?.begin();
     guard.schemaChange = compiled.schemaChange;
     watch.enter(this.#limits, isRead, statement);
