@@ -101,9 +101,25 @@ export class Statements {
   /** Those that are kept were judged for somebody who may use everything. */
   #compileForSome(sql: string, from: number): Compiled | null {
     if (from === 0) this.#guard.checkText(sql);
-    // Only an execution notices that another connection has changed the schema.
-    this.#guard.asOwner(() => textFrom(this.#connection, 'SELECT 1 FROM sqlite_schema LIMIT 1'));
+    this.#refreshSchema();
     return this.#compile(sql, from);
+  }
+
+  /** Only an execution notices that another connection has changed the schema. */
+  #refreshSchema(): void {
+    this.#guard.asOwner(() => textFrom(this.#connection, 'SELECT 1 FROM sqlite_schema LIMIT 1'));
+  }
+
+  /** SQLite refuses an ALTER TABLE without checking that it has the current schema. */
+  #prepareCurrent(sql: string, from: number): { result: Prepared; observed: Observed } {
+    try {
+      return this.#prepare(sql, from);
+    } catch (cause) {
+      if (!(cause instanceof SqliteError && cause.code === RESULT.error && /\bALTER\b/i.test(sql)))
+        throw cause;
+      this.#refreshSchema();
+      return this.#prepare(sql, from);
+    }
   }
 
   #compile(sql: string, from: number): Compiled | null {
@@ -114,7 +130,7 @@ export class Statements {
       const message = `Cannot execute a statement with a NUL character (at ${nul}): ${remedy}`;
       throw new SqliteError(RESULT.error, message);
     }
-    const { result, observed } = this.#prepare(sql, from);
+    const { result, observed } = this.#prepareCurrent(sql, from);
     const { end, statement } = result;
     if (statement === null) return null;
     // EXPLAIN carries nothing out.

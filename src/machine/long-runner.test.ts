@@ -58,3 +58,17 @@ test('a long write records its rows after another connection has changed the sch
   assert(bytes instanceof Uint8Array);
   assert.equal(new ChangesReader(bytes).tables[0]?.name, 'fresh');
 });
+
+test('ALTER TABLE knows the columns that another connection has added or dropped', () => {
+  const group = madeGroup(1);
+  const onThread = 'PRAGMA defer_foreign_keys = ON;';
+  group.write([LONG]);
+  for (const count of [1, 0, 1, 0]) {
+    group.write([count === 1 ? 'ALTER TABLE t ADD c' : `${onThread} ALTER TABLE t DROP c`]);
+    group.commit();
+    assert.equal(
+      group.leader.value("SELECT count(*) FROM pragma_table_info('t') WHERE name = 'c'"),
+      count,
+    );
+  }
+});
