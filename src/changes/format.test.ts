@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { RowSource } from '../result/row-source.ts';
-import { type ResultValue, ValueRow } from '../result/value-row.suite.ts';
+import { type ResultValue, ValueRow } from '../result/value-row.ts';
 import { type Change, ChangesReader } from './reader.ts';
 import { encodeTable } from './table.ts';
 import { ChangesWriter, type WrittenTable } from './writer.ts';

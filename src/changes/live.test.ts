@@ -3,7 +3,7 @@ import { test, type TestContext } from 'node:test';
 import { setImmediate as immediate } from 'node:timers/promises';
 
 import { QuorliteError } from '../base/errors.ts';
-import { ValueRow } from '../result/value-row.suite.ts';
+import { ValueRow } from '../result/value-row.ts';
 import type { HistoryPart } from './history-files.ts';
 import { type LiveChange, LiveQueries, type LiveRows } from './live.ts';
 import { encodeTable } from './table.ts';
@@ -212,4 +212,13 @@ test('slow queries of a busy table leave later ones their turn', async (t) => {
     running.shift()?.();
   }
   assert.ok(hasRun);
+});
+
+test('a result of few rows and many bytes is refused', async () => {
+  const read = () => Promise.resolve({ columns: ['v'], values: [new Uint8Array(9_000_000)] });
+  const queries = new LiveQueries<readonly []>({ changes: new Source().changes, read });
+  const first = new Promise((onChange, onError) => {
+    queries.add({ sql: 'SELECT v FROM watched', parameters: [], key: [], onChange, onError });
+  });
+  await assert.rejects(first, { code: 'too-large' });
 });

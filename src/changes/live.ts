@@ -21,8 +21,9 @@ const AGAIN_MS = 50;
 /** Queries that run at a time. */
 const RUNNING_MAX = 4;
 
-/** Rows of one result: all of them are kept. */
+/** Limits of one result, all of which is kept in memory. */
 const ROWS_MAX = 10_000;
+const MIB_MAX = 8;
 
 /** The tables that a statement reads; virtual ones are not among them. */
 const TABLES = `SELECT DISTINCT lower(s.tbl_name) FROM tables_used(?1) AS u
@@ -234,12 +235,19 @@ export class LiveQueries<Parameters> {
   }
 }
 
+/** About how many bytes values take. */
+export function bytesOf(values: readonly TypedValue[]): number {
+  const sizeOf = (value: TypedValue): number =>
+    typeof value === 'string' || value instanceof Uint8Array ? value.length : 0;
+  return values.reduce<number>((sum, value) => sum + 8 + sizeOf(value), 0);
+}
+
 /** @throws {QuorliteError} `too-large` */
 function rowsOf({ columns, values }: LiveRows, given: readonly string[]): Rows {
   const width = columns.length;
   if (width === 0) throw new QuorliteError('invalid-request', 'Only a read has a result to follow');
-  if (values.length > ROWS_MAX * width) {
-    const text = `Cannot follow a result with more than ${ROWS_MAX} rows: ask for less`;
+  if (values.length > ROWS_MAX * width || bytesOf(values) > MIB_MAX * 2 ** 20) {
+    const text = `Cannot follow a result with more than ${ROWS_MAX} rows or ${MIB_MAX} MiB`;
     throw new QuorliteError('too-large', text);
   }
   const usual = columns.includes('id') ? ['id'] : columns;

@@ -1,4 +1,4 @@
-import { ValueRow } from '../result/value-row.suite.ts';
+import { ValueRow } from '../result/value-row.ts';
 import type { HistoryPart } from './history-files.ts';
 import { encodeTable } from './table.ts';
 import { ChangesWriter } from './writer.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { ValueRow } from '../result/value-row.suite.ts';
+import { ValueRow } from '../result/value-row.ts';
 import { transactionJson } from './json.ts';
 import type { ChangeRecord } from './record.ts';
 import { encodeTable } from './table.ts';

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { PLAIN_FORMAT, type ResultProtocol } from './format.ts';
 import { readHranaResults } from './hrana-results.ts';
 import { createRowsWriter, type RowsWriter } from './rows-writer.ts';
-import { ValueRow } from './value-row.suite.ts';
+import { ValueRow } from './value-row.ts';
 
 const INSERTED = { changed: true, lastInsertId: 3n, rowsAffected: 1, seconds: 0 };
 const READ = { ...INSERTED, changed: false };

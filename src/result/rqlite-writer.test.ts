@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { replyFailure } from './failure.ts';
 import { formatFromNumber, formatToNumber, PLAIN_FORMAT, type ResultFormat } from './format.ts';
 import { createRowsWriter, type ResultColumn, type RowsWriter } from './rows-writer.ts';
-import { type ResultValue, ValueRow } from './value-row.suite.ts';
+import { type ResultValue, ValueRow } from './value-row.ts';
 
 const NO_CHANGES = { changed: false, lastInsertId: 0n, rowsAffected: 0, seconds: 0 };
 

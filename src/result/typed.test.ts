@@ -7,7 +7,7 @@ import { NO_BYTES } from '../base/bytes.ts';
 import { formatFromNumber, formatToNumber, PLAIN_FORMAT } from './format.ts';
 import { createRowsWriter, type RowsWriter } from './rows-writer.ts';
 import { PieceReader, readTyped, type TypedResult, type TypedValue } from './typed-reader.ts';
-import { type ResultValue, ValueRow } from './value-row.suite.ts';
+import { type ResultValue, ValueRow } from './value-row.ts';
 
 const CHANGES = { changed: true, lastInsertId: -(2n ** 63n), rowsAffected: 300, seconds: 0 };
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { Agent as HttpAgent, request as httpRequest } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
-import { text } from 'node:stream/consumers';
+import { finished } from 'node:stream/promises';
 
 import type { SinkSettings } from '../command/sink-settings.ts';
 import type { Target } from './target.ts';
@@ -34,11 +34,11 @@ export function openHttp(url: string, sink: SinkSettings): Target {
       const request = post(url, { method: 'POST', agent, headers, signal }, (response) => {
         const { statusCode = 0 } = response;
         const isAccepted = statusCode >= 200 && statusCode < 300;
-        text(response).then(
-          (said) =>
-            resolve(isAccepted ? null : `${statusCode} ${said.slice(0, REASON_LENGTH_MAX)}`),
-          reject,
-        );
+        let said = '';
+        response.setEncoding('utf8').on('data', (piece: string) => {
+          said += piece.slice(0, REASON_LENGTH_MAX - said.length);
+        });
+        finished(response).then(() => resolve(isAccepted ? null : `${statusCode} ${said}`), reject);
       });
       request.once('error', reject).end(body);
       const refusal = await promise;

@@ -1,6 +1,12 @@
 import { QuorliteError } from '../../base/errors.ts';
 import { valueJson } from '../../changes/json.ts';
-import { type LiveChange, LiveQueries, type LiveRow, type LiveRows } from '../../changes/live.ts';
+import {
+  bytesOf,
+  type LiveChange,
+  LiveQueries,
+  type LiveRow,
+  type LiveRows,
+} from '../../changes/live.ts';
 import type { Database } from '../../db/database.ts';
 import { NO_BOUNDS } from '../../db/request.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../../result/format.ts';
@@ -13,6 +19,7 @@ const READ_MS = 10_000;
 
 /** Differences that a client has not taken: a slower one has to begin anew. */
 const WAITING_MAX = 1000;
+const WAITING_BYTES_MAX = 33_554_432;
 
 /** Clients send no parameters. */
 type Queries = LiveQueries<readonly string[]>;
@@ -34,7 +41,7 @@ function queriesOf(database: Database): Queries {
       const { body } = await database.query({ ...request, forward: true });
       const [result] = readTyped(body, true);
       if (result?.kind === 'done') return result;
-      throw new QuorliteError('sql', result?.message ?? 'no result');
+      throw new QuorliteError('invalid-request', result?.message ?? 'no result');
     };
     queries = new LiveQueries({ changes: (request) => database.changes(request), read });
     followed.set(database, queries);
@@ -44,7 +51,7 @@ function queriesOf(database: Database): Queries {
 
 /** What a client is told of the result of `sql`, until it leaves. */
 export class LiveResult {
-  readonly #waiting: LiveChange[] = [];
+  readonly #waiting: { readonly change: LiveChange; readonly bytes: number }[] = [];
   #error: Error | null = null;
   #wake: () => void = () => {};
   #isOver = false;
@@ -56,8 +63,10 @@ export class LiveResult {
       key,
       parameters: [],
       onChange: (change) => {
-        this.#waiting.push(change);
-        if (this.#waiting.length > WAITING_MAX)
+        const rows = [...change.added, ...change.changed, ...change.removed];
+        this.#waiting.push({ change, bytes: bytesOf(rows.flatMap((row) => Object.values(row))) });
+        const total = this.#waiting.reduce((sum, { bytes }) => sum + bytes, 0);
+        if (this.#waiting.length > WAITING_MAX || total > WAITING_BYTES_MAX)
           this.#fail(new QuorliteError('overloaded', 'the client is too slow: begin anew'));
         this.#wake();
       },
@@ -83,7 +92,7 @@ export class LiveResult {
       clearTimeout(timer);
     }
     if (this.#error !== null) throw this.#error;
-    return this.#waiting.shift() ?? null;
+    return this.#waiting.shift()?.change ?? null;
   }
 
   get isOver(): boolean {

@@ -67,6 +67,8 @@ export class ChangeSockets {
     const { target, namespace } = namespaceOf(asked);
     const { parameters, error } = parseParameters(target.query);
     if (parameters === undefined) throw new QuorliteError('invalid-request', error);
+    if (parameters.query !== null)
+      throw new QuorliteError('invalid-request', 'live queries need server-sent events');
     const { since, tables, database: named } = parameters;
     const name = named ?? (namespace || MAIN);
     const sender = senderOf(request);
