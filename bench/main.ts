@@ -8,6 +8,7 @@ import { formatMachine } from './machine.ts';
 import { HELP, type Options, parseOptions } from './options.ts';
 import { formatFailovers, formatPlain, formatRows, problemsOf, verdictOf } from './report.ts';
 import { type Outcome, runBenchmark } from './run.ts';
+import { formatTable } from './table.ts';
 import { formatTransactions } from './transactions/comparison.ts';
 
 /** The whole run takes less than this, or something hangs. */
@@ -67,6 +68,8 @@ function print(outcome: Outcome): void {
   if (transactions.length > 0) {
     console.log(`\nTransactions beside dqlite's:\n\n${formatTransactions(transactions)}`);
   }
+  if (outcome.sidecar.length > 0)
+    console.log(`\n${formatTable(['sidecar', 'measured', 'wanted'], outcome.sidecar)}`);
   for (const problem of wrong) console.error(`WRONG: ${problem}`);
   if (wrong.length === 0) console.log('\nAll acknowledged rows are there, on every node, once.');
 }

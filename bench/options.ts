@@ -2,7 +2,16 @@ import { parseArgs } from 'node:util';
 
 import { selectRows, type Selection } from './workloads/all.ts';
 
-const SYSTEMS = ['quorlite', 'tls', 'changes', 'rqlite', 'sqlite', 'library', 'dqlite'] as const;
+const SYSTEMS = [
+  'quorlite',
+  'tls',
+  'changes',
+  'rqlite',
+  'sqlite',
+  'library',
+  'dqlite',
+  'sidecar',
+] as const;
 
 /** What can be measured. */
 export type SystemName = (typeof SYSTEMS)[number];

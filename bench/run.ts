@@ -16,6 +16,7 @@ import {
   type RowSamples,
   warmUp,
 } from './rounds.ts';
+import { measureSidecar, type SidecarFigure } from './sidecar.ts';
 import { Applications } from './systems/applications.ts';
 import { type Cluster, findRoles, urlOf } from './systems/cluster.ts';
 import { compareRows, prepareCluster } from './systems/fixture.ts';
@@ -40,6 +41,7 @@ export interface Outcome {
   readonly plain: readonly PlainSamples[];
   readonly library: readonly LibrarySamples[];
   readonly transactions: readonly TransactionSamples[];
+  readonly sidecar: readonly SidecarFigure[];
   readonly failovers: ReadonlyMap<string, Failovers>;
   /** Rows that are missing or doubled: the figures are worth nothing then. */
   readonly wrong: readonly string[];
@@ -85,6 +87,9 @@ export async function runBenchmark(
     plain: first.plain,
     library,
     transactions,
+    sidecar: options.systems.has('sidecar')
+      ? await measureSidecar(directory, options.quick, signal)
+      : [],
     failovers: run.failovers,
     wrong: run.wrong,
   };

@@ -100,6 +100,11 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   discovery: { imports: ['base', 'api'] },
   // What a sink wants is a setting of its database (`command`).
   sinks: { imports: ['base', 'command', 'changes', 'db'] },
+  // Reads the application's schema (`sql`), locks its file (`storage`), and keeps its rows in
+  // databases (`db`, `catalog`). Has metrics of its own (`serve`).
+  sidecar: {
+    imports: ['base', 'sql', 'command', 'result', 'storage', 'changes', 'db', 'catalog', 'serve'],
+  },
   // Puts a node together: the listener for clients (`serve`), backups (`archive`) and `discovery`
   // are parts of it. Long results come from threads in pieces (`machine`).
   library: {
@@ -118,6 +123,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'archive',
       'discovery',
       'sinks',
+      'sidecar',
       'tls',
     ],
   },
@@ -135,6 +141,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'serve',
       'api',
       'discovery',
+      'sidecar',
       'library',
       'client',
     ],

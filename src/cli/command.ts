@@ -65,6 +65,34 @@ export function addCommand<V>(
   });
 }
 
+/** A command with the flags of a Go program, which it parses itself. */
+export interface GoCommandSpec extends Pick<CommandSpec<never>, 'name' | 'summary' | 'notes'> {
+  readonly usage: string;
+  /** Explains the arguments. */
+  readonly about: string;
+  readonly run: (all: readonly string[]) => Promise<number>;
+}
+
+/** Adds such a command; `onExit` hears its exit code. */
+export function addGoCommand(
+  program: Command,
+  spec: GoCommandSpec,
+  onExit: (code: number) => void,
+): void {
+  program
+    .command(spec.name)
+    .summary(spec.summary)
+    .description(spec.summary)
+    .usage(spec.usage)
+    .argument('[all...]', spec.about)
+    .addHelpText('after', `\n${spec.notes}`)
+    .allowUnknownOption()
+    .passThroughOptions()
+    .action(async (all: readonly string[]) => {
+      onExit(await spec.run(all));
+    });
+}
+
 function resolve<V>(spec: CommandSpec<V>, given: Readonly<Record<string, string | true>>): V {
   const flags = Object.fromEntries(
     Object.entries(given).map(([name, value]) => [name, value === true ? 'true' : value]),

@@ -15,6 +15,7 @@ import {
 import { addRqliteCommand } from './rqlite/command.ts';
 import { addRqlitedCommand } from './rqlited/command.ts';
 import { serveOptions } from './serve/options.ts';
+import { addSidecarCommands } from './sidecar/commands.ts';
 import { addUserCommands } from './user/commands.ts';
 
 const URL_ARGUMENT = {
@@ -25,6 +26,7 @@ const URL_ARGUMENT = {
 /** Adds every command. What a command needs is imported when it runs, to keep the others light. */
 export function addCommands(program: Command, onExit: (code: number) => void): void {
   addServers(program, onExit);
+  addSidecarCommands(program, onExit);
   addClients(program, onExit);
   addObservers(program, onExit);
   addDatabaseCommands(program, onExit);

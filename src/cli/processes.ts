@@ -18,7 +18,9 @@ export interface NodeSpec {
   readonly directory: string;
   readonly http: Address;
   readonly peer: Address;
-  /** Further arguments of `serve`. */
+  /** A command with the options of `serve`; missing: `serve` itself. */
+  readonly command?: 'sidecar';
+  /** Its further arguments. */
   readonly args: readonly string[];
   /** Words before the program, of something that becomes it, such as `env` or `nsenter`. */
   readonly prefix: readonly string[];
@@ -80,7 +82,16 @@ export function nodeCommand(spec: NodeSpec): readonly string[] {
   const own = fileURLToPath(import.meta.url);
   const program = path.join(path.dirname(own), `main${path.extname(own)}`);
   const addresses = ['--http', spec.http, '--peer', spec.peer];
-  return [program, 'serve', '--id', spec.id, '--data', spec.directory, ...addresses, ...spec.args];
+  return [
+    program,
+    spec.command ?? 'serve',
+    '--id',
+    spec.id,
+    '--data',
+    spec.directory,
+    ...addresses,
+    ...spec.args,
+  ];
 }
 
 /** One node, running or not; it can be started again after it ended. */

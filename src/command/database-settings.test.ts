@@ -5,7 +5,9 @@ import { checkSettings, DEFAULT_SETTINGS } from './database-settings.ts';
 
 test('checkSettings() takes some settings, and 0 for each', () => {
   assert.deepEqual(checkSettings({ maxBytes: 65_536 }), { maxBytes: 65_536 });
-  const names = Object.keys(DEFAULT_SETTINGS).filter((name) => !/^(?:changes|sinks)$/.test(name));
+  const names = Object.keys(DEFAULT_SETTINGS).filter(
+    (name) => !/^(?:changes|shardLeader|sinks)$/.test(name),
+  );
   const none = Object.fromEntries(names.map((name) => [name, 0]));
   for (const given of [{}, none, { changes: true }, DEFAULT_SETTINGS])
     assert.deepEqual(checkSettings(given), given);

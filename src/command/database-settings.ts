@@ -17,6 +17,8 @@ export interface DatabaseSettings {
   readonly changesMaxBytes: number;
   /** How long they are kept. */
   readonly changesMaxAgeMs: number;
+  /** For a shard of sidecars: the node that leads it whenever it can; empty: they choose. */
+  readonly shardLeader: string;
   /** Who gets the changes, by name; what is not said of one is that of `DEFAULT_SINK`. */
   readonly sinks: Readonly<Record<string, Partial<SinkSettings>>>;
 }
@@ -24,7 +26,7 @@ export interface DatabaseSettings {
 /** Those that every request keeps to. */
 export type DatabaseLimits = Omit<
   DatabaseSettings,
-  'optimizeIntervalMs' | 'vacuumIntervalMs' | 'sinks'
+  'optimizeIntervalMs' | 'vacuumIntervalMs' | 'shardLeader' | 'sinks'
 >;
 
 const DAY_MS = 86_400_000;
@@ -38,12 +40,16 @@ export const DEFAULT_SETTINGS: DatabaseSettings = {
   changes: false,
   changesMaxBytes: 1_073_741_824,
   changesMaxAgeMs: DAY_MS,
+  shardLeader: '',
   sinks: {},
 };
 
 /** The smallest value besides 0, and the largest one. */
 const RANGES: Readonly<
-  Record<Exclude<keyof DatabaseSettings, 'changes' | 'sinks'>, readonly [number, number]>
+  Record<
+    Exclude<keyof DatabaseSettings, 'changes' | 'shardLeader' | 'sinks'>,
+    readonly [number, number]
+  >
 > = {
   maxBytes: [65_536, Number.MAX_SAFE_INTEGER],
   statementTimeoutMs: [10, DAY_MS],
@@ -72,6 +78,11 @@ export function checkSettings(given: unknown): Partial<DatabaseSettings> {
     }
     if (name === 'changes') {
       if (typeof value !== 'boolean') throw refusal('changes is true or false');
+      continue;
+    }
+    if (name === 'shardLeader') {
+      if (typeof value !== 'string' || value.length > 255)
+        throw refusal('shardLeader is the id of a node');
       continue;
     }
     const range = Object.hasOwn(RANGES, name) ? RANGES[name as keyof typeof RANGES] : undefined;

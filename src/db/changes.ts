@@ -28,7 +28,12 @@ export interface ChangesRequest {
   /** How long to wait for the next change. */
   readonly timeoutMs: number;
   readonly reader?: Reader | undefined;
+  /** As they are stored, without `show`. */
+  readonly isStored?: boolean;
 }
+
+/** Turns stored changes into those that clients get. */
+export type ShowChanges = (part: HistoryPart) => Promise<HistoryPart>;
 
 /** What `Changes` needs of its node. */
 export interface ChangesOptions {
@@ -38,6 +43,7 @@ export interface ChangesOptions {
   readonly self: () => NodeId;
   readonly questions: Questions;
   readonly clock: Clock;
+  readonly show?: ShowChanges | undefined;
 }
 
 /** Gives the rows that were changed, from this node or from one that keeps them for longer. */
@@ -55,10 +61,17 @@ export class Changes {
    * The next changes, as soon as there are some. Without any when the time is over, or the reader
    * has left.
    */
-  async read({ after, timeoutMs, reader }: ChangesRequest): Promise<HistoryPart> {
-    const { replica, clock } = this.#options;
+  async read(request: ChangesRequest): Promise<HistoryPart> {
+    const { show } = this.#options;
+    const part = await this.#read(request);
+    return show === undefined || request.isStored === true ? part : show(part);
+  }
+
+  async #read({ after, timeoutMs, reader }: ChangesRequest): Promise<HistoryPart> {
+    const { replica, clock, kept } = this.#options;
     this.#checkKept();
-    if (after === null) return { records: [], through: replica.applied };
+    if (after === null)
+      return { records: [], through: kept?.startAfter(replica.applied) ?? replica.applied };
     const deadline = clock.now() + timeoutMs;
     for (let index = after === 0 ? await this.#oldest() : after; ;) {
       const part = await this.#next(index);

@@ -4,6 +4,7 @@ import type { WayIn } from '../host/founding.ts';
 import type { Participation } from '../host/participation.ts';
 import type { PersistOptions } from '../replica/compaction.ts';
 import type { PeerTls } from '../tls/peers.ts';
+import type { ShowChanges } from './changes.ts';
 import type { Database } from './database.ts';
 import type { Databases } from './databases.ts';
 import type { TransactionLimits } from './open-transactions.ts';
@@ -34,6 +35,8 @@ export interface NodeOptions extends Participation {
   readonly functions: string | null;
   /** Which rows are changed is kept from the first one on, whatever the settings say. */
   readonly keepsChanges: boolean;
+  /** Missing: clients get changes as they are stored. */
+  readonly showChanges?: ShowChanges | undefined;
   /** Shared by all nodes; null: none. */
   readonly clusterSecret: string | null;
   /** Between nodes; null: connections are not encrypted. */

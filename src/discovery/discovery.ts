@@ -1,7 +1,7 @@
 import type { Address, Incarnation, NodeId } from '../base/ids.ts';
 
-/** Services that know where nodes of a cluster are, by the names that rqlite has for them. */
-export const DISCOVERY_MODES = ['dns', 'dns-srv', 'etcd-kv', 'consul-kv'] as const;
+/** Ways to find the nodes of a cluster; all but `gossip` are rqlite's. */
+export const DISCOVERY_MODES = ['dns', 'dns-srv', 'etcd-kv', 'consul-kv', 'gossip'] as const;
 
 /** One of them. */
 export type DiscoveryMode = (typeof DISCOVERY_MODES)[number];
@@ -35,6 +35,9 @@ export interface Found {
  */
 export interface Discovery {
   readonly mode: DiscoveryMode;
+
+  /** Talks to other nodes at `address` until `signal` is aborted; missing: it has no need to. */
+  listen?(at: { readonly address: Address; readonly secret: string }, signal: AbortSignal): void;
 
   /** Asks for the nodes. */
   find(signal: AbortSignal): Promise<Found>;

@@ -7,6 +7,7 @@ import { consulIn } from './consul.ts';
 import type { Discovery, DiscoveryMode } from './discovery.ts';
 import { hostsIn, servicesIn } from './dns.ts';
 import { etcdIn } from './etcd.ts';
+import { gossipIn } from './gossip.ts';
 import { StoreDiscovery } from './store.ts';
 
 /** What a user says about the discovery of nodes. */
@@ -60,6 +61,8 @@ function discoveryIn(
       return hostsIn(fields, settings);
     case 'dns-srv':
       return servicesIn(fields, settings);
+    case 'gossip':
+      return gossipIn(fields, settings);
     case 'etcd-kv':
       return new StoreDiscovery(etcdIn(fields, key), self);
     case 'consul-kv':

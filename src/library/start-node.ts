@@ -21,6 +21,7 @@ import {
   type HttpServerOptions,
   type WriteQueueOptions,
 } from '../serve/server.ts';
+import type { Sidecar } from '../sidecar/sidecar.ts';
 import { readCdcConfig } from '../sinks/cdc-config.ts';
 import { Sinks } from '../sinks/sinks.ts';
 import { HTTP_PROTOCOLS, TlsAcceptor } from '../tls/acceptor.ts';
@@ -53,7 +54,13 @@ export interface HttpSettings {
 /** A node, and the server in front of it; null: only this process uses it. */
 export interface NodeSettings extends Omit<
   NodeOptions,
-  'clientAddress' | 'initialFile' | 'peerTls' | 'isGuided' | 'mayJoin' | 'keepsChanges'
+  | 'clientAddress'
+  | 'initialFile'
+  | 'peerTls'
+  | 'isGuided'
+  | 'mayJoin'
+  | 'keepsChanges'
+  | 'showChanges'
 > {
   readonly http: HttpSettings | null;
   /** File with users that only this node has, in rqlite's format; null: there is none. */
@@ -69,6 +76,8 @@ export interface NodeSettings extends Omit<
   readonly cdcConfig: string | null;
   /** Where to look for the other nodes; null: they are those of `join`. */
   readonly discovery: DiscoveryOptions | null;
+  /** Replicates an application's file through this node; missing: there is none. */
+  readonly sidecar?: Sidecar;
 }
 
 /** Requests under way may finish within this. */
@@ -90,7 +99,7 @@ export interface StartedNode extends RunningNode {
  * @throws {QuorliteError} as `openNode`, and `configuration` when a certificate cannot be used
  */
 export async function startNode(settings: NodeSettings): Promise<StartedNode> {
-  const { http, logger, auth } = settings;
+  const { http, logger, auth, sidecar } = settings;
   const users = new Users(auth === null ? [] : readAuthFile(auth));
   const archive = new Archive(settings, process.env);
   const { cdcConfig, directory } = settings;
@@ -102,9 +111,17 @@ export async function startNode(settings: NodeSettings): Promise<StartedNode> {
     ...(archive.status === null ? {} : { auto_backups: archive.status }),
     ...(discovery === null ? {} : { disco: discovery.status() }),
     ...(sinks.status === null ? {} : { sinks: sinks.status }),
+    ...sidecar?.sections(),
   });
   const backupCounts = (): BackupCounts | null => archive.counts;
-  const parts = { databases, users, logger, sections, backupCounts };
+  const parts = {
+    databases,
+    users,
+    logger,
+    sections,
+    backupCounts,
+    writeMetrics: sidecar?.writeMetrics.bind(sidecar),
+  };
   const server = http === null ? null : makeServer(http, parts);
   const peerTls = settings.tls === null ? null : new PeerTls(settings.tls, logger);
   if (http !== null) await server?.listen(http.listen);
@@ -123,23 +140,48 @@ export async function startNode(settings: NodeSettings): Promise<StartedNode> {
       joinAs,
       mayJoin,
       isGuided: discovery !== null,
-      keepsChanges: own !== null,
+      keepsChanges: own !== null || sidecar !== undefined,
+      showChanges: sidecar?.showChanges.bind(sidecar),
     };
     node = await openNode({ ...given, initialFile, clientAddress, peerTls }, databases);
   } catch (error) {
     await dismissClients();
     throw error;
   }
+  const services = { server, archive, sinks, discovery, clientAddress };
+  return { ...node, httpUrl, users: databases.users, ...runServices(node, services, settings) };
+}
+
+/** What runs beside a node. */
+interface Services {
+  readonly server: HttpServer | null;
+  readonly archive: Archive;
+  readonly sinks: Sinks;
+  readonly discovery: Discovery | null;
+  readonly clientAddress: Address;
+}
+
+function runServices(
+  node: RunningNode,
+  { server, archive, sinks, discovery, clientAddress }: Services,
+  settings: NodeSettings,
+): Pick<RunningNode, 'stop' | 'stopped'> {
+  const { logger, sidecar } = settings;
+  let failure: Error | null = null;
   const stopped = node.stopped.then(async (reason) => {
-    await dismissClients();
+    await server?.stop(0);
     // A crash has cut its leaving off, or it was away for too long.
     const isRemoved = reason instanceof QuorliteError && reason.code === 'not-member';
     if (isRemoved && settings.leavesOnStop) await leaveCluster(node, logger);
-    return reason;
+    return reason ?? failure;
   });
   const archived = archive.run(node);
   const ending = new AbortController();
   const delivered = sinks.run(node, ending.signal);
+  const replicated = sidecar?.run(node, ending.signal).catch(async (error: unknown) => {
+    failure = QuorliteError.from(error, 'disk');
+    await node.stop();
+  });
   void stopped.then(() => {
     ending.abort();
   });
@@ -150,13 +192,13 @@ export async function startNode(settings: NodeSettings): Promise<StartedNode> {
   let left: Promise<void> | null = null;
   const stop = (): Promise<void> => {
     ending.abort();
-    left ??= delivered
+    left ??= Promise.all([delivered, replicated])
       .then(() => leave(node, server, settings))
       .then(() => archived)
       .then(() => found);
     return left;
   };
-  return { ...node, httpUrl, users: databases.users, stopped, stop };
+  return { stopped, stop };
 }
 
 function discoveryOf({ discovery, peerAddress, peerAdvertise }: NodeSettings): Discovery | null {
@@ -172,7 +214,7 @@ function discoveryOf({ discovery, peerAddress, peerAdvertise }: NodeSettings): D
 async function useDiscovery(
   node: RunningNode,
   { discovery, clientAddress }: { readonly discovery: Discovery; readonly clientAddress: Address },
-  { role, peerAdvertise, bootstrapExpect: expect, logger }: NodeSettings,
+  { role, peerAdvertise, bootstrapExpect: expect, clusterSecret, logger }: NodeSettings,
 ): Promise<void> {
   const { id, database, stopped } = node;
   const ending = new AbortController();
@@ -183,6 +225,7 @@ async function useDiscovery(
     peerAddress: peerAdvertise ?? node.peerAddress,
     clientUrl: clientAddress === '' ? '' : clientUrl(clientAddress),
   };
+  discovery.listen?.({ address: node.peerAddress, secret: clusterSecret ?? '' }, ending.signal);
   const mayFound = role === 'voter';
   await guide({ node, discovery, self, mayFound, expect, logger }, ending.signal);
   const leader = () => (database.leader()?.id === id ? self : null);
@@ -203,7 +246,10 @@ function credentialsOf(joinAs: string | null, users: Users): string | null {
 
 function makeServer(
   http: HttpSettings,
-  parts: Pick<HttpServerOptions, 'users' | 'logger' | 'sections' | 'backupCounts'> & {
+  parts: Pick<
+    HttpServerOptions,
+    'users' | 'logger' | 'sections' | 'backupCounts' | 'writeMetrics'
+  > & {
     readonly databases: NodeDatabases;
   },
 ): HttpServer {

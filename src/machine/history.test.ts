@@ -182,3 +182,16 @@ for (const seed of [1, 2, 3]) {
     live(seed, 60);
   });
 }
+
+test('a reader that starts between the entries of a transaction gets all of it', () => {
+  const group = new TestGroup(1);
+  group.write(CREATE);
+  const before = group.log.length;
+  group.write([`INSERT INTO t (b) ${numbers(20)} SELECT randomblob(20000) FROM n`]);
+  group.commit(group.log.length - 1);
+  const { changes, applied } = group.leader.machine;
+  const start = changes.startAfter(applied);
+  group.commit();
+  assert.ok(start < applied);
+  assert.deepEqual(changes.read(start), changes.read(before));
+});

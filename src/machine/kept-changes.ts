@@ -53,6 +53,11 @@ export class KeptChanges {
     return this.#limits().changes ? this.#history.after : null;
   }
 
+  /** Where a reader starts that wants what follows `applied`: never within a transaction. */
+  startAfter(applied: Index): Index {
+    return (this.#parts[0]?.index ?? applied + 1) - 1;
+  }
+
   /** The next changes after the entry `index`; null: they are not all here. */
   read(index: Index): HistoryPart | null {
     return this.#history.read(index);

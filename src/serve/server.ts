@@ -70,12 +70,16 @@ export interface HttpServerOptions extends GateOptions {
   readonly tls: TlsAcceptor | null;
   /** What is counted about them; null: this node makes none. */
   readonly backupCounts: () => BackupCounts | null;
+  readonly writeMetrics?: MonitoringSources['writeMore'];
   /** Usually `DEFAULT_HTTP_LIMITS`. */
   readonly limits: HttpLimits;
 }
 
 /** How often Node looks for requests that take too long; its own default is 30 s. */
 const TIMEOUT_CHECK_MS = 1_000;
+
+/** How often a server that stops closes the connections that have become idle. */
+const SWEEP_MS = 100;
 
 /** What a client is told that speaks HTTP where HTTPS is spoken. */
 const NOT_SECURE = { status: 400, text: 'this port speaks HTTPS: use a URL with https://' };
@@ -203,6 +207,8 @@ export class HttpServer {
       resolve();
     });
     this.#turns.closeIdle();
+    // An answer that has begun, such as a stream, has promised to keep its connection open.
+    const sweep = setInterval(() => this.#turns.closeIdle(), SWEEP_MS);
     const grace = setTimeout(() => {
       this.#options.logger.warn?.('Closing connections with requests under way', {
         connections: this.#turns.connections,
@@ -211,6 +217,7 @@ export class HttpServer {
     }, graceMs);
     await closed;
     clearTimeout(grace);
+    clearInterval(sweep);
     await this.#queues.close(graceMs);
     this.#plain.close();
     this.#process.stop();
@@ -367,6 +374,7 @@ export class HttpServer {
       }),
       node: () => databases.report(),
       backups: backupCounts,
+      writeMore: this.#options.writeMetrics,
     };
   }
 

@@ -32,6 +32,29 @@ export function* namesIn(sql: string): Generator<Name> {
   }
 }
 
+/** A token and where it is in its text. */
+export interface Token {
+  readonly text: string;
+  readonly start: number;
+  readonly end: number;
+}
+
+/** The tokens of `sql`, without spaces and comments. Each sign of an operator is one token. */
+export function tokensIn(sql: string): readonly Token[] {
+  const tokens: Token[] = [];
+  for (let start = 0; start < sql.length;) {
+    const code = sql.charCodeAt(start);
+    let end = endOfToken(sql, start, code);
+    const isQuoted = '\'"`'.includes(sql.charAt(start));
+    // A doubled quote is part of the token.
+    while (isQuoted && sql.charCodeAt(end) === code) end = endOfToken(sql, end, code);
+    const text = sql.slice(start, end);
+    if (!isSpace(code) && !/^(?:--|\/\*)/.test(text)) tokens.push({ text, start, end });
+    start = end;
+  }
+  return tokens;
+}
+
 /** Where the token that begins at `at` with `code` ends; see `StatementSplitter` for the rules. */
 function endOfToken(sql: string, at: number, code: number): number {
   switch (code) {

@@ -87,3 +87,27 @@ test('serve ends before it has begun when the configuration of discovery is wron
   assert.match(stderr, /endpoint: there is no such field; there are endpoints, username, password/);
   assert.equal(existsSync(data), false);
 });
+
+test('nodes that each know one other become one cluster by gossip', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'quorlite-discovery-'));
+  await using _ = { [Symbol.asyncDispose]: () => rm(folder, { recursive: true }) };
+  await using programs = new AsyncDisposableStack();
+  const peers = (await freePorts(4)).map((port) => `127.0.0.1:${port}`);
+  const start = (at: number): Program => {
+    const config = JSON.stringify({ seeds: [peers[Math.max(0, at - 1)]] });
+    const flags = `--http 127.0.0.1:0 --peer ${peers[at]} --bootstrap-expect 3 --discovery gossip`;
+    return programs.use(
+      new Program([
+        'serve',
+        '--data',
+        join(folder, String(at)),
+        ...flags.split(' '),
+        '--discovery-config',
+        config,
+      ]),
+    );
+  };
+  const founders = [0, 1, 2].map(start);
+  await becomeOne(founders);
+  await becomeOne([...founders, start(3)]);
+});

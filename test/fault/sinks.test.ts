@@ -1,19 +1,16 @@
 import assert from 'node:assert/strict';
-import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 
-import { findFreePorts } from '../../src/cli/ports.ts';
 import { connect } from '../../src/client/index.ts';
-import { loadNats } from '../../src/sinks/nats-target.ts';
 import { until } from '../cluster/nodes.ts';
 import { FaultCluster } from './cluster.ts';
+import { NatsServer } from './nats.ts';
 
 const ROWS = 400;
 
@@ -102,64 +99,23 @@ test('a sink has every row in order, though it fails, and leaders die', async (t
   assert.deepEqual(new Set(inFiles.rows).size, ROWS);
 });
 
-/** What is used of NATS to read a stream. */
-interface StreamReader {
-  readonly streams: {
-    info(name: string): Promise<{ readonly state: { readonly messages: number } }>;
-    getMessage(
-      name: string,
-      query: { readonly seq: number },
-    ): Promise<{ readonly subject: string; json(): Transaction }>;
-  };
-}
-
-/** NATS with a store that outlives it. */
-function startNats(port: number, directory: string): ChildProcess {
-  const args = ['-a', '127.0.0.1', '-p', String(port), '-js', '-sd', directory];
-  return spawn('nats-server', args, { stdio: 'ignore' });
-}
-
-test('NATS JetStream has every row once, also when it was away', async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'quorlite-nats-'));
-  const [port = 0] = await findFreePorts(1);
-  let nats = startNats(port, directory);
-  t.after(async () => {
-    const ended = once(nats, 'exit');
-    nats.kill();
-    await ended;
-    rmSync(directory, { recursive: true });
-  });
+test('NATS JetStream has every row once, also when it was away', async () => {
+  await using nats = await NatsServer.start();
   await using cluster = await FaultCluster.start();
   await using db = connect({ nodes: cluster.urls, timeoutMs: 60_000 });
-  const url = `nats://127.0.0.1:${port}/shop`;
-  const sinks = { nats: { url, retryMs: 50, retryMaxMs: 100 } };
+  const sinks = { nats: { url: `${nats.url}/shop`, retryMs: 50, retryMaxMs: 100 } };
   await db.databases.configure('main', { sinks });
   await db.execute('CREATE TABLE row (id INTEGER PRIMARY KEY)');
   for (let row = 1; row <= ROWS; row++) {
     await db.execute('INSERT INTO row DEFAULT VALUES');
-    if (row !== ROWS / 2) continue;
-    const ended = once(nats, 'exit');
-    nats.kill('SIGKILL');
-    await ended;
-    nats = startNats(port, directory);
+    if (row === ROWS / 2) await nats.restart();
   }
-  const { connect: connectNats, jetstreamManager } = await loadNats();
-  const connection = await until('NATS', () =>
-    connectNats({ servers: `127.0.0.1:${port}` }).catch(() => null),
-  );
-  const { streams } = (await jetstreamManager(connection)) as unknown as StreamReader;
-  await until('all messages', async () => {
-    const { state } = await streams.info('shop');
-    // One for the table.
-    return state.messages > ROWS ? true : null;
-  });
   const received = new Received();
-  for (let seq = 1; seq <= ROWS + 1; seq++) {
-    const message = await streams.getMessage('shop', { seq });
+  for await (const message of nats.messages<Transaction>('shop')) {
     assert.equal(message.subject, 'shop.main');
     received.take(message.json());
+    if (received.rows.length >= ROWS) break;
   }
-  await connection.close();
   received.requireAll();
   assert.equal(received.repeated, 0);
 });

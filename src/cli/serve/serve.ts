@@ -48,7 +48,7 @@ export async function runNode(
   const stop = stopOnSignals();
   const node = await startNode(settings);
   console.log(
-    `quorlite ${node.id} serves ${node.httpUrl} ` +
+    `quorlite ${node.id} ${node.httpUrl === null ? 'runs' : `serves ${node.httpUrl}`} ` +
       `(peers on ${node.peerAddress}, data in ${settings.directory})`,
   );
   process.send?.({ kind: 'listening' });

@@ -44,3 +44,14 @@ test('live queries and requests for records end when the right to read is revoke
   const { text } = await get(setup, '/db/changes?q=SELECT+1');
   assert.match(text, /^data: .*\n\nevent: error\ndata: \{"code":"unauthorized"/);
 });
+
+test('a server that stops does not wait for the connection of a stream', async (t) => {
+  await using setup = await setUp();
+  setup.database.changes = () => new Promise(() => {});
+  t.mock.method(LiveResult.prototype, 'next', () => Promise.resolve(CHANGE), { times: 1 });
+  const socket = connect(Number(setup.server.address.split(':')[1]), '127.0.0.1');
+  socket.write('GET /db/changes?q=SELECT+1 HTTP/1.1\r\nHost: a\r\n\r\n');
+  await once(socket, 'data');
+  const closed = once(socket, 'close', { signal: AbortSignal.timeout(10_000) });
+  await Promise.all([closed, setup.server.stop(15_000)]);
+});

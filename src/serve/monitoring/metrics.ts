@@ -22,6 +22,8 @@ export interface MonitoringSources {
   readonly node: () => NodeReport | null;
   /** Null: this node makes none. */
   readonly backups: () => BackupCounts | null;
+  /** Adds the metrics of a service that only some nodes run. */
+  readonly writeMore?: ((out: Exposition) => void) | undefined;
 }
 
 /** The text of `/metrics`. docs/monitoring.md has the same list. */
@@ -38,6 +40,7 @@ export function metricsText(sources: MonitoringSources): string {
     writeDatabases(out, node.awake);
   }
   writeBackups(out, sources.backups());
+  sources.writeMore?.(out);
   writeProcess(out, sources);
   return out.text;
 }

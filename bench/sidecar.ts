@@ -1,0 +1,147 @@
+// The sidecar: what its triggers cost the application, and how fast changes reach other files.
+
+import { join } from 'node:path';
+import type { DatabaseSync } from 'node:sqlite';
+import { setTimeout as delay } from 'node:timers/promises';
+
+import { openFile } from '../src/sidecar/file/install.ts';
+import { LOG } from '../src/sidecar/file/layout.ts';
+import { FileReplica } from '../src/sidecar/replica.ts';
+import { Machines, openApp } from '../test/sidecar/machines.ts';
+import { readCpuMicroseconds } from './cpu.ts';
+import { median } from './statistics.ts';
+import { formatMs, formatNumber, formatRate } from './table.ts';
+
+const SCHEMA = 'CREATE TABLE item (id INTEGER PRIMARY KEY, name TEXT, amount INTEGER)';
+const INSERT = 'INSERT INTO item VALUES (?, ?, ?)';
+const TRIGGER_ROUNDS = 21;
+const MEASURED_MS = 10_000;
+
+/** V8 collects the garbage of the start some seconds later. */
+const SETTLE_MS = 20_000;
+
+/** What was measured, the figure, and what is wanted. */
+export type SidecarFigure = readonly [what: string, figure: string, wanted: string];
+
+/** Measures with three sidecars. `quick` loads a tenth of the rows. */
+export async function measureSidecar(
+  directory: string,
+  quick: boolean,
+  signal: AbortSignal,
+): Promise<readonly SidecarFigure[]> {
+  const figures = await measureTriggers(directory);
+  await using machines = await Machines.start(SCHEMA, []);
+  const cpu = (): number =>
+    machines.cluster.nodes.reduce(
+      (sum, { pid }) => sum + (readCpuMicroseconds(pid ?? 0) ?? NaN),
+      0,
+    );
+  await delay(SETTLE_MS, null, { signal });
+  const before = cpu();
+  await delay(MEASURED_MS, null, { signal });
+  figures.push([
+    'idle, three nodes together, % of a core',
+    formatNumber((cpu() - before) / MEASURED_MS / 10, 1),
+    '< 2',
+  ]);
+  for (const rate of [5, 100, 1000, 5000]) {
+    const delays = (await measureDelays(machines, rate, signal)).sort((a, b) => a - b);
+    const figure = [median(delays), delays[Math.floor(0.99 * delays.length)] ?? null]
+      .map(formatMs)
+      .join(' / ');
+    const reached = formatRate((1000 * delays.length) / MEASURED_MS);
+    figures.push([
+      `visible on a peer at ${reached} commits/s, median / p99 ms`,
+      figure,
+      rate === 5 ? 'median < 20' : '',
+    ]);
+  }
+  const rows = quick ? 100_000 : 1_000_000;
+  const start = performance.now();
+  const last = insert(machines.apps[0], { transactions: rows / 1000, rows: 1000 });
+  while (machines.apps.some((app) => lastId(app) < last)) await delay(20, null, { signal });
+  figures.push([
+    `${formatRate(rows)} rows visible everywhere, rows/s`,
+    formatRate((1000 * rows) / (performance.now() - start)),
+    '',
+  ]);
+  if (
+    machines.apps.some((app) => app.prepare('SELECT count(*) AS n FROM item').get()?.['n'] !== last)
+  )
+    throw new Error('WRONG: a sidecar lacks rows');
+  return figures;
+}
+
+/** Two files take turns. No sidecar runs, so the times are the application's alone. */
+async function measureTriggers(directory: string): Promise<SidecarFigure[]> {
+  using plain = openApp(join(directory, 'plain.db'));
+  using captured = openApp(join(directory, 'captured.db'));
+  for (const app of [plain, captured]) app.exec(SCHEMA);
+  using file = openFile(join(directory, 'captured.db'));
+  await new FileReplica(file, { include: [], exclude: [] }).capture();
+  return [
+    { transactions: 3000, rows: 1, wanted: '< 2.3' },
+    { transactions: 30, rows: 1000, wanted: '< 2.8' },
+  ].map((load) => {
+    const time = (app: DatabaseSync): number => {
+      const start = performance.now();
+      insert(app, load);
+      return performance.now() - start;
+    };
+    const ratios = Array.from({ length: TRIGGER_ROUNDS }, () => {
+      file.exec(`DELETE FROM ${LOG}`);
+      return time(captured) / time(plain);
+    });
+    return [
+      `${load.rows}-row transactions, time with triggers / without`,
+      formatNumber(median(ratios), 2),
+      load.wanted,
+    ];
+  });
+}
+
+/** Milliseconds from each commit until another file shows its row. */
+async function measureDelays(
+  { apps: [writer, peer] }: Machines,
+  rate: number,
+  signal: AbortSignal,
+): Promise<number[]> {
+  const first = lastId(writer);
+  const statement = writer.prepare(INSERT);
+  const committed: number[] = [];
+  const delays: number[] = [];
+  const start = performance.now();
+  for (
+    let ms = 0;
+    ms < MEASURED_MS || delays.length < committed.length;
+    ms = performance.now() - start
+  ) {
+    while (ms < MEASURED_MS && committed.length < (ms * rate) / 1000) {
+      statement.run(first + committed.length + 1, 'name', 1);
+      committed.push(performance.now());
+    }
+    await delay(1, null, { signal });
+    for (const at of committed.slice(delays.length, lastId(peer) - first))
+      delays.push(performance.now() - at);
+  }
+  return delays;
+}
+
+/** Gives the last id. */
+function insert(
+  app: DatabaseSync,
+  { transactions, rows }: { readonly transactions: number; readonly rows: number },
+): number {
+  const statement = app.prepare(INSERT);
+  let id = lastId(app);
+  for (let left = transactions; left > 0; left--) {
+    if (rows > 1) app.exec('BEGIN IMMEDIATE');
+    for (let row = 0; row < rows; row++) statement.run(++id, `item number ${id}`, row);
+    if (rows > 1) app.exec('COMMIT');
+  }
+  return id;
+}
+
+function lastId(app: DatabaseSync): number {
+  return Number(app.prepare('SELECT max(id) AS id FROM item').get()?.['id']);
+}

@@ -1,0 +1,25 @@
+// npm run sim:sidecar -- [--seconds 60] [--seed FIRST]: random histories, one seed after the other.
+
+import { parseArgs } from 'node:util';
+
+import { runHistory } from './history.ts';
+
+const { values } = parseArgs({
+  options: {
+    seconds: { type: 'string', default: '60' },
+    seed: { type: 'string', default: String(Date.now() % 1e9) },
+  },
+});
+const end = performance.now() + 1000 * Number(values.seconds);
+const totals: Record<string, number> = {};
+let seed = Number(values.seed);
+try {
+  do {
+    for (const [what, count] of await runHistory(seed)) totals[what] = (totals[what] ?? 0) + count;
+    seed++;
+  } while (performance.now() < end);
+  console.log(`${seed - Number(values.seed)} seeds from ${values.seed} on, no failure`, totals);
+} catch (error) {
+  console.error(error, `\nAgain: npm run sim:sidecar -- --seconds 0 --seed ${seed}`);
+  process.exitCode = 1;
+}

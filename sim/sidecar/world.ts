@@ -1,0 +1,141 @@
+// Applications and their sidecars, step by step on one thread. Files, triggers and shards are the
+// real ones; the order of steps, the clocks and the failures are the caller's.
+
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+
+import { nodeShards } from '../../src/sidecar/cluster/node-shards.ts';
+import type { Shards } from '../../src/sidecar/cluster/shards.ts';
+import { openFile } from '../../src/sidecar/file/install.ts';
+import { Replicator, type ReplicatorOptions } from '../../src/sidecar/replicator.ts';
+import { type SidecarStatus, statusOf } from '../../src/sidecar/status.ts';
+import { TestCluster } from '../../test/cluster/nodes.ts';
+import { contentOf, rowsOf } from '../../test/sidecar/content.ts';
+
+/** The steps of a sidecar, in the driver's order. */
+export const STEPS = ['agree', 'collect', 'send', 'receive', 'copy', 'scan', 'resolve'] as const;
+
+/** More rounds mean that the sidecars never come to rest. */
+const ROUNDS_MAX = 300;
+
+/** One machine: an application, its file and its sidecar. */
+export class Site {
+  readonly path: string;
+  readonly app: DatabaseSync;
+  readonly warnings: string[] = [];
+  /** How far its clock is ahead. */
+  skewMs = 0;
+  /** Take effect with the next start of the sidecar. */
+  options: Partial<ReplicatorOptions> = {};
+  /** What the sidecar calls; methods can be replaced by ones that fail. */
+  readonly shards: Shards;
+  #replicator: Replicator | null = null;
+
+  constructor(path: string, world: World) {
+    this.path = path;
+    this.shards = { ...world.shards };
+    this.app = new DatabaseSync(path);
+    this.app.exec('PRAGMA synchronous = OFF; PRAGMA journal_mode = WAL');
+    this.app.function('julianday', () => (world.nowMs + this.skewMs) / 86_400_000 + 2_440_587.5);
+  }
+
+  /** Starts the sidecar when it does not run. */
+  get sidecar(): Replicator {
+    const warn = (message: string): void => void this.warnings.push(message);
+    const options = { include: [], exclude: [], transactionRows: 100_000, warn, ...this.options };
+    this.#replicator ??= new Replicator(openFile(this.path), this.shards, options);
+    return this.#replicator;
+  }
+
+  get status(): SidecarStatus {
+    return statusOf(this.sidecar);
+  }
+
+  rows(sql: string): unknown[][] {
+    return rowsOf(this.app, sql);
+  }
+
+  /** Runs steps once each; says whether one had work. */
+  async step(...names: readonly (typeof STEPS)[number][]): Promise<boolean> {
+    let isBusy = false;
+    for (const name of names)
+      if (await this.sidecar[name]([...this.sidecar.applied.keys()])) isBusy = true;
+    return isBusy;
+  }
+
+  /** The sidecar loses all that is not in the file. */
+  crash(): void {
+    this.#replicator?.replica.file[Symbol.dispose]();
+    this.#replicator = null;
+  }
+}
+
+/** Sites around the shards of one node. */
+export class World implements AsyncDisposable {
+  readonly sites: Site[] = [];
+  readonly cluster: TestCluster;
+  readonly shards: Shards;
+  nowMs = 1_800_000_000_000;
+  readonly #directory = mkdtempSync(join(tmpdir(), 'quorlite-sites-'));
+
+  constructor(cluster: TestCluster, count: number) {
+    this.cluster = cluster;
+    this.shards = nodeShards(cluster.node(0).databases, { count, sink: null });
+  }
+
+  static async start(shards = 1): Promise<World> {
+    return new World(await TestCluster.start(1, { keepsChanges: true }), shards);
+  }
+
+  /** A site whose file begins with `sql`. */
+  add(sql = ''): Site {
+    const site = new Site(join(this.#directory, `${this.sites.length}.db`), this);
+    this.sites.push(site);
+    site.app.exec(sql);
+    return site;
+  }
+
+  /** Two sites that begin with `sql`, and have exchanged everything. */
+  async pair(sql: string): Promise<readonly [Site, Site]> {
+    const sites = [this.add(sql), this.add(sql)] as const;
+    await this.converge();
+    return sites;
+  }
+
+  /** The application of `site` executes `sql`, a moment later. */
+  write(site: Site, sql: string): void {
+    this.nowMs += 10;
+    site.app.exec(sql);
+  }
+
+  /** Runs these sidecars, or all, until none has work. */
+  async settle(...sites: readonly Site[]): Promise<void> {
+    for (let [round, isBusy] = [0, true]; isBusy; round++) {
+      assert.ok(round < ROUNDS_MAX, 'The sidecars do not come to rest');
+      isBusy = false;
+      for (const site of sites.length > 0 ? sites : this.sites)
+        if (await site.step(...STEPS)) isBusy = true;
+    }
+  }
+
+  /** Settles, and requires that nothing is stopped and all files are equal. */
+  async converge(): Promise<void> {
+    await this.settle();
+    for (const { status } of this.sites)
+      assert.deepEqual([status.stopped, status.pending_rows], [{}, 0]);
+    const [first, ...others] = this.sites.map(({ app }) => contentOf(app));
+    for (const other of others) assert.deepEqual(other, first);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const site of this.sites) {
+      site.crash();
+      site.app.close();
+    }
+    await this.cluster[Symbol.asyncDispose]();
+    rmSync(this.#directory, { recursive: true });
+  }
+}

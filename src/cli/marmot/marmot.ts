@@ -1,0 +1,116 @@
+import { hostname, tmpdir } from 'node:os';
+import path from 'node:path';
+
+import { isWildcard, parseAddress } from '../../base/address.ts';
+import { QuorliteError } from '../../base/errors.ts';
+import { checkSettings } from '../../library/check.ts';
+import { createLogger } from '../logger.ts';
+import { option, resolveOptions, variableName } from '../options/table.ts';
+import { address, count, flag } from '../options/value.ts';
+import { parseArguments } from '../rqlited/arguments.ts';
+import { exposuresOf } from '../rqlited/rqlited.ts';
+import { FLAGS, runNode, settingsOf } from '../serve/serve.ts';
+import { type SidecarOptions, sidecarOptions } from '../sidecar/options.ts';
+import { cleanUpFile, pathOf, sidecarOf } from '../sidecar/sidecar.ts';
+import { ControlPane } from './pane.ts';
+
+/** Marmot's flags by the options that they are here. */
+const FLAG_NAMES: Readonly<Record<string, string>> = {
+  cleanup: 'cleanup',
+  db: 'db-path',
+  include: 'replicate',
+  nodeId: 'node-id',
+  peer: 'bind',
+  data: 'raft-path',
+  shards: 'shards',
+  join: 'bootstrap',
+  pane: 'bind-pane',
+  verbose: 'verbose',
+};
+
+const TABLE = {
+  ...sidecarOptions,
+  nodeId: option(count({ min: 0, max: Number.MAX_SAFE_INTEGER }), { about: '', default: '0' }),
+  pane: option(address(), { about: '', default: 'localhost:6010' }),
+  verbose: option(flag(), { about: '', default: 'false' }),
+};
+
+/** `quorlite marmot`: a sidecar by the command line of Marmot 0.3. Resolves with the exit code. */
+export async function marmot(given: readonly string[]): Promise<number> {
+  const options = optionsOf(given);
+  if (options.cleanup) return await cleanUpFile(options);
+  const logger = createLogger({ level: options.logLevel, format: options.logFormat });
+  const all = settingsOf(options, logger);
+  // Marmot has no such port, and two nodes on one machine would both take the default.
+  const settings = (process.env['QUORLITE_HTTP'] ?? '') === '' ? { ...all, http: null } : all;
+  const names = Object.keys(FLAGS).map((name) => [name, variableName('QUORLITE_', name)] as const);
+  checkSettings(settings, { ...FLAGS, ...Object.fromEntries(names) }, true);
+  for (const line of exposuresOf(settings)) console.error(line);
+  const sidecar = sidecarOf(options, logger);
+  const key = process.env['AUTH_KEY'] ?? '';
+  if (key === '') logger.info?.('The control pane refuses all requests: AUTH_KEY is not set');
+  const pane = new ControlPane({ key, path: pathOf(options) });
+  await pane.listen(options.pane);
+  try {
+    return await runNode({ ...settings, sidecar }, (node) => pane.serve(node));
+  } finally {
+    pane.close();
+  }
+}
+
+/** Marmot's flags as options of `sidecar`. @throws {QuorliteError} `configuration` */
+export function optionsOf(given: readonly string[]): SidecarOptions & { readonly pane: string } {
+  const { flags, rest } = parseArguments(given, (name) => name === 'cleanup' || name === 'verbose');
+  const known = Object.values(FLAG_NAMES);
+  const [unknown] = [
+    ...[...flags.keys()].filter((name) => !known.includes(name)).map((name) => `-${name}`),
+    ...rest,
+  ];
+  if (unknown !== undefined)
+    throw new QuorliteError(
+      'configuration',
+      `Cannot use ${unknown}: the flags are -${known.join(', -')}`,
+    );
+  const texts: Record<string, string> = {
+    db: path.join(tmpdir(), 'marmot.db'),
+    data: path.join(tmpdir(), 'raft'),
+    peer: '0.0.0.0:8610',
+    shards: '16',
+  };
+  for (const [name, flag] of Object.entries(FLAG_NAMES)) {
+    const value = flags.get(flag) ?? '';
+    // Nodes tell each other their ids.
+    if (value !== '') texts[name] = name === 'join' ? value.replaceAll(/\d+@/g, '') : value;
+  }
+  const flagName = (name: string): string => `-${FLAG_NAMES[name]}`;
+  const options = resolveOptions(TABLE, {
+    flags: texts,
+    env: process.env,
+    envPrefix: 'QUORLITE_',
+    file: null,
+    flagName,
+  });
+  const { nodeId, peer, join } = options;
+  const listed = new RegExp(`(?:^|,)${nodeId}@([^,]+)`).exec(flags.get('bootstrap') ?? '')?.[1];
+  const self =
+    options.peerAdvertise ?? listed ?? (isWildcard(peer) ? ownAddress(peer, join) : peer);
+  return {
+    ...options,
+    id: String(nodeId),
+    // Nodes on one machine share the default of -raft-path.
+    data: path.join(options.data, `node-${nodeId}`),
+    peerAdvertise: self,
+    // A node whose list names members of a running cluster joins that cluster.
+    bootstrapExpect: join.length === 0 ? options.bootstrapExpect : new Set([...join, self]).size,
+    logLevel: options.verbose ? 'debug' : options.logLevel,
+  };
+}
+
+function ownAddress(bind: string, join: readonly string[]): string {
+  if (join.length === 0) return `${hostname()}:${parseAddress(bind)?.port}`;
+  throw new QuorliteError(
+    'configuration',
+    `Cannot tell other nodes to connect to ${bind}: give -bind the address that they have in ` +
+      '-bootstrap, or add this node to its own -bootstrap',
+  );
+}

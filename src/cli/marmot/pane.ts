@@ -1,0 +1,167 @@
+import { hash, timingSafeEqual } from 'node:crypto';
+import { once } from 'node:events';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { parseAddress } from '../../base/address.ts';
+import { messageOf } from '../../base/errors.ts';
+import type { Address } from '../../base/ids.ts';
+import { listenError } from '../../base/listen-error.ts';
+import type { StartedNode } from '../../library/start-node.ts';
+import { candidatesOf, leadersOf, spreadLeaders } from '../../sidecar/cluster/leaders.ts';
+import { createShards, shardName, shardNames, STEP_MS } from '../../sidecar/cluster/node-shards.ts';
+import { SHARDS_MAX } from '../../sidecar/cluster/shards.ts';
+import { restore } from '../../sidecar/restore.ts';
+
+/** A dump is held in memory while it arrives. */
+const DUMP_MIB_MAX = 512;
+
+type Databases = StartedNode['databases'];
+
+interface Call {
+  readonly databases: Databases;
+  readonly request: IncomingMessage;
+  /** The application's file. */
+  readonly path: string;
+  /** From the URL. Marmot calls a shard a cluster, and counts from 1. */
+  readonly cluster: number;
+  readonly node: string;
+}
+
+const ROUTES: readonly (readonly [RegExp, (call: Call) => Promise<unknown>])[] = [
+  [/^GET \/start\/cluster\/(\d+)\/mode\/\w+$/, start],
+  [/^GET \/move\/cluster\/(\d+)\/node\/([^/]+)$/, move],
+  [/^GET \/add\/cluster\/(\d+)\/node\/([^/]+)$/, add],
+  [/^GET \/shuffle$/, shuffle],
+  [/^GET \/info$/, info],
+  [/^GET \/restore$/, snapshot],
+  [/^POST \/restore$/, upload],
+];
+
+/** Marmot's control pane. Answers are JSON; a failure is its message with status 500, as there. */
+export class ControlPane {
+  readonly #options: { readonly key: string; readonly path: string };
+  readonly #server = createServer((request, response) => void this.#answer(request, response));
+  #databases: Databases | null = null;
+
+  /** `key` is the Authorization header that requests need; empty: all are refused. */
+  constructor(options: { readonly key: string; readonly path: string }) {
+    this.#options = options;
+    this.#server.maxConnections = 64;
+  }
+
+  /** @throws {QuorliteError} `address` */
+  async listen(address: Address): Promise<void> {
+    await once(this.#server.listen({ ...parseAddress(address) }), 'listening').catch(
+      (error: unknown) => {
+        throw listenError('clients', address, error);
+      },
+    );
+  }
+
+  /** Answers for `node` from now on. */
+  serve(node: StartedNode): void {
+    this.#databases = node.databases;
+  }
+
+  close(): void {
+    this.#server.close().closeAllConnections();
+  }
+
+  async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const [status, body] = await this.#route(request).catch(
+      (error: unknown) => [500, messageOf(error)] as const,
+    );
+    if (status === 401) response.setHeader('WWW-Authenticate', 'Basic');
+    response.writeHead(status, { 'Content-Type': 'application/json; charset=utf-8' });
+    response.end(JSON.stringify(body));
+  }
+
+  async #route(request: IncomingMessage): Promise<readonly [status: number, body: unknown]> {
+    const { key, path } = this.#options;
+    const digest = (text: string): Buffer => hash('sha256', text, 'buffer');
+    if (key === '' || !timingSafeEqual(digest(key), digest(request.headers.authorization ?? '')))
+      return [401, 'The Authorization header must equal AUTH_KEY'];
+    // A browser that has logged in would send the key for any web page.
+    if (/^(?:cross|same)-site$/.test(request.headers['sec-fetch-site'] ?? ''))
+      return [403, 'Requests from other web pages are refused'];
+    const databases = this.#databases;
+    if (databases === null) return [503, 'This node is still starting'];
+    for (const [pattern, handle] of ROUTES) {
+      const [found, cluster, node = ''] =
+        pattern.exec(`${request.method} ${request.url?.split('?')[0]}`) ?? [];
+      if (found !== undefined)
+        return [200, await handle({ databases, request, path, cluster: Number(cluster), node })];
+    }
+    return [404, 'The routes are /start, /move, /add, /shuffle, /info and /restore'];
+  }
+}
+
+/** All nodes take part in all shards, so mode and members do not matter. */
+async function start({ databases, cluster }: Call): Promise<true> {
+  if (cluster < 1 || cluster > SHARDS_MAX)
+    throw new Error(`Clusters are numbered from 1 to ${SHARDS_MAX}`);
+  await createShards(databases, cluster);
+  return true;
+}
+
+async function move({ databases, cluster, node }: Call): Promise<true> {
+  if (!(await candidatesOf(databases)).includes(node))
+    throw new Error(`Node ${node} is not a voter that can be reached`);
+  await databases.configure(shardName(cluster - 1), { shardLeader: node }, STEP_MS);
+  await spreadNow(databases);
+  return true;
+}
+
+/** A node that joins is added to all shards by itself; this confirms it. */
+async function add({ databases, cluster, node }: Call): Promise<true> {
+  const members = await (await databases.find(shardName(cluster - 1))).nodes(0);
+  if (members.some(({ id }) => id === node)) return true;
+  const list = members.map(({ id, peerAddress }) => `${id}@${peerAddress}`).join();
+  throw new Error(`Node ${node} has not joined yet. Start it with -bootstrap ${list}`);
+}
+
+async function shuffle(call: Call): Promise<unknown> {
+  const { databases } = call;
+  for (const { name, settings } of await databases.list(STEP_MS))
+    if (settings.shardLeader !== '') await databases.configure(name, { shardLeader: '' }, STEP_MS);
+  await spreadNow(databases);
+  return info(call);
+}
+
+async function spreadNow(databases: Databases): Promise<void> {
+  await spreadLeaders(databases).catch(() => {
+    // A leader may be handing over already. If not, it tries by itself until it succeeds.
+  });
+}
+
+async function info({ databases }: Call): Promise<unknown> {
+  const leaders = await leadersOf(databases);
+  const shown = (id: string | null) => (/^\d+$/.test(id ?? '') ? Number(id) : id);
+  return Object.fromEntries(leaders.map((id, shard) => [shard + 1, shown(id)]));
+}
+
+async function snapshot({ databases }: Call): Promise<number> {
+  for (const name of shardNames(databases)) await (await databases.find(name)).compact();
+  return databases.main.status().appliedIndex;
+}
+
+async function upload({ request, path }: Call): Promise<true> {
+  if (!(Number(request.headers['content-length']) <= DUMP_MIB_MAX * 2 ** 20))
+    throw new Error(`The request needs a Content-Length of at most ${DUMP_MIB_MAX} MiB`);
+  const headers = { 'Content-Type': request.headers['content-type'] ?? '' };
+  // oxlint-disable-next-line typescript/no-deprecated -- it buffers the body, which is limited here
+  const field = (await new Response(request, { headers }).formData()).get('dump');
+  if (!(field instanceof Blob)) throw new Error('Send a SQLite file as the form field "dump"');
+  const directory = await mkdtemp(join(tmpdir(), 'quorlite-dump-'));
+  try {
+    const dump = join(directory, 'dump.db');
+    await writeFile(dump, field.stream());
+    await restore({ path, dump });
+    return true;
+  } finally {
+    await rm(directory, { recursive: true });
+  }
+}

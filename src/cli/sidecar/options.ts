@@ -1,0 +1,65 @@
+import { SHARDS_MAX } from '../../sidecar/cluster/shards.ts';
+import type { Keep } from '../../sidecar/file/layout.ts';
+import { option, optional, type OptionTable } from '../options/table.ts';
+import { count, filePath, flag, oneOf, text, textList } from '../options/value.ts';
+import { type ServeOptions, serveOptions } from '../serve/options.ts';
+
+const group = 'Sidecar:';
+
+/** `quorlite sidecar`. */
+export interface SidecarOptions extends ServeOptions {
+  readonly db: string | null;
+  readonly include: readonly string[];
+  readonly exclude: readonly string[];
+  readonly shards: number;
+  readonly sink: string | null;
+  readonly transactionRows: number;
+  readonly cleanup: boolean;
+}
+
+/** `quorlite sidecar-resume`. */
+export interface ResumeOptions {
+  readonly db: string | null;
+  readonly keep: Keep | null;
+}
+
+/** Its own options, and all of `serve`. */
+export const sidecarOptions: OptionTable<SidecarOptions> = {
+  db: optional(filePath('file'), { group, about: "the application's SQLite file; required" }),
+  include: option(textList('pattern'), {
+    group,
+    about: 'replicate only these tables; * stands for any text',
+    default: '',
+  }),
+  exclude: option(textList('pattern'), {
+    group,
+    about: 'do not replicate these tables',
+    default: '',
+  }),
+  shards: option(count({ min: 1, max: SHARDS_MAX }), {
+    group,
+    about: 'groups over which rows are spread; only with one do transactions arrive whole',
+    default: '1',
+  }),
+  sink: optional(text('url'), {
+    group,
+    about: 'also send all changes to nats://…, http://…, file:NAME or stdout:',
+  }),
+  transactionRows: option(count({ min: 5000, max: 10_000_000 }), {
+    group,
+    about: 'larger transactions are applied in parts, so that the write lock is released',
+    default: '100000',
+  }),
+  cleanup: option(flag(), {
+    group,
+    about: "remove the sidecar's triggers and tables from the file, and exit",
+    default: 'false',
+  }),
+  ...serveOptions,
+};
+
+/** The table of `sidecar-resume`. */
+export const resumeOptions: OptionTable<ResumeOptions> = {
+  db: { ...sidecarOptions.db, group: 'Options:' },
+  keep: optional(oneOf(['cluster', 'local']), { about: 'whose definition stays; required' }),
+};

@@ -1,0 +1,63 @@
+import { QuorliteError } from '../../base/errors.ts';
+import type { Logger } from '../../base/logger.ts';
+import { checkSettings } from '../../library/check.ts';
+import { cleanUp } from '../../sidecar/file/install.ts';
+import { resume } from '../../sidecar/resume.ts';
+import { Sidecar } from '../../sidecar/sidecar.ts';
+import { createLogger } from '../logger.ts';
+import { FLAGS, runNode, settingsOf } from '../serve/serve.ts';
+import type { ResumeOptions, SidecarOptions } from './options.ts';
+
+/** `quorlite sidecar`: resolves with the exit code once it has stopped. */
+export async function sidecar(options: SidecarOptions): Promise<number> {
+  if (options.cleanup) return await cleanUpFile(options);
+  const logger = createLogger({ level: options.logLevel, format: options.logFormat });
+  const settings = settingsOf(options, logger);
+  checkSettings(settings, FLAGS);
+  return await runNode({ ...settings, sidecar: sidecarOf(options, logger) }, () => {});
+}
+
+/** Checks and locks the file. @throws {QuorliteError} with what to do */
+export function sidecarOf(options: SidecarOptions, logger: Logger): Sidecar {
+  const { include, exclude, shards, sink, transactionRows } = options;
+  if (options.role === 'witness') {
+    const text = 'Cannot run a sidecar on a witness, which has no data: use quorlite serve';
+    throw new QuorliteError('configuration', text);
+  }
+  return new Sidecar(
+    { path: pathOf(options), include, exclude, shards, sink, transactionRows },
+    logger,
+  );
+}
+
+/** `--cleanup`. */
+export async function cleanUpFile(options: SidecarOptions): Promise<number> {
+  await cleanUp(pathOf(options));
+  console.log(`Removed the sidecar's triggers and tables from ${options.db}`);
+  return 0;
+}
+
+/** `quorlite sidecar-resume`. */
+export async function resumeTable(options: ResumeOptions, name: string): Promise<number> {
+  if (options.keep === null)
+    throw new QuorliteError(
+      'configuration',
+      `Cannot resume ${name}: give --keep cluster or --keep local`,
+    );
+  const isDone = await resume(pathOf(options), name, options.keep);
+  console.log(
+    isDone
+      ? `Resumed ${name}`
+      : `${name} will be resumed when the sidecar runs and reaches its cluster`,
+  );
+  return 0;
+}
+
+/** The application's file. @throws {QuorliteError} `configuration` when none is given */
+export function pathOf({ db }: { readonly db: string | null }): string {
+  if (db !== null) return db;
+  throw new QuorliteError(
+    'configuration',
+    "Cannot start: give the application's SQLite file as --db",
+  );
+}

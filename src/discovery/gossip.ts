@@ -1,0 +1,151 @@
+import { createHmac, randomInt, timingSafeEqual } from 'node:crypto';
+import { createSocket, type Socket } from 'node:dgram';
+import { isIPv6 } from 'node:net';
+
+import { parseAddress } from '../base/address.ts';
+import { ByteReader, ByteWriter } from '../base/bytes.ts';
+import type { Fields } from '../base/fields.ts';
+import type { Address } from '../base/ids.ts';
+import { listenError } from '../base/listen-error.ts';
+import type { Discovery, Found } from './discovery.ts';
+
+const VERSION = 1;
+const MAC_BYTES = 32;
+
+/** Each round, a node sends what it knows to one seed and to some random nodes. */
+const ROUND_MS = 500;
+const FANOUT = 2;
+
+/** A node that nobody has heard from for so long is forgotten. */
+const SILENCE_MS = 10_000;
+
+/** All of them have to fit in one datagram. */
+const NODES_MAX = 100;
+
+/** What a node gossips with. */
+export interface GossipSettings {
+  readonly key: string;
+  readonly self: Address;
+  readonly seeds: readonly Address[];
+}
+
+/** Nodes, each with the milliseconds since somebody heard from it. */
+type Sightings = readonly (readonly [address: Address, ageMs: number])[];
+
+/** Gossip that begins with the field `seeds`. */
+export function gossipIn(fields: Fields, { key, self }: Omit<GossipSettings, 'seeds'>): Discovery {
+  const seeds = fields.texts('seeds') ?? [];
+  if (!seeds.every(isReachable)) throw fields.refusal('seeds', 'must be a list of host:port');
+  return new Gossip({ key, self, seeds });
+}
+
+/** Nodes tell each other which nodes they know, by UDP on the number of their peer port. */
+class Gossip implements Discovery {
+  readonly mode = 'gossip';
+  readonly #settings: GossipSettings;
+  readonly #heardAt = new Map<Address, number>();
+  #failure: Error | null = null;
+
+  constructor(settings: GossipSettings) {
+    this.#settings = settings;
+  }
+
+  listen(
+    { address, secret }: { readonly address: Address; readonly secret: string },
+    signal: AbortSignal,
+  ): void {
+    const key = `gossip ${this.#settings.key} ${secret}`;
+    const { host = '', port = 0 } = parseAddress(address) ?? {};
+    const socket = createSocket({ type: isIPv6(host) ? 'udp6' : 'udp4', signal });
+    socket.on('error', (error) => {
+      this.#failure = listenError('peers', `${address} (UDP)`, error);
+    });
+    socket.on('message', (bytes) => this.#hear(decodeGossip(bytes, key)));
+    socket.bind(port, host, () => {
+      const timer = setInterval(() => this.#tell(socket, key), ROUND_MS);
+      socket.once('close', () => clearInterval(timer));
+      this.#tell(socket, key);
+    });
+  }
+
+  find(): Promise<Found> {
+    if (this.#failure !== null) return Promise.reject(this.#failure);
+    return Promise.resolve({ addresses: this.#addresses, hasSelf: true });
+  }
+
+  claim(): Promise<boolean> {
+    return Promise.resolve(false);
+  }
+
+  report(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  status(): Readonly<Record<string, unknown>> {
+    return { mode: this.mode, seeds: this.#settings.seeds, last_addresses: this.#addresses };
+  }
+
+  get #addresses(): readonly Address[] {
+    return [this.#settings.self, ...this.#heardAt.keys()].sort();
+  }
+
+  #hear(sightings: Sightings): void {
+    for (const [address, ageMs] of sightings) {
+      const known = this.#heardAt.get(address);
+      if (
+        address === this.#settings.self ||
+        (known === undefined && this.#heardAt.size >= NODES_MAX)
+      )
+        continue;
+      this.#heardAt.set(address, Math.max(known ?? -Infinity, performance.now() - ageMs));
+    }
+  }
+
+  #tell(socket: Socket, key: string): void {
+    const { self, seeds } = this.#settings;
+    const now = performance.now();
+    for (const [address, at] of this.#heardAt)
+      if (now - at > SILENCE_MS) this.#heardAt.delete(address);
+    // The time on the way counts as one round, so that passing news on does not keep it fresh.
+    const others = [...this.#heardAt].map(
+      ([address, at]) => [address, Math.ceil(now - at) + ROUND_MS] as const,
+    );
+    const bytes = encodeGossip([[self, 0], ...others], key);
+    for (const to of new Set([...pick(seeds, 1), ...pick([...this.#heardAt.keys()], FANOUT)])) {
+      const { host, port } = parseAddress(to) ?? {};
+      // The next round makes up for a datagram that cannot be sent.
+      socket.send(bytes, port, host, () => {});
+    }
+  }
+}
+
+/** HMAC-SHA256 of the rest; u8 version; varint count; for each: text address, varint age. */
+export function encodeGossip(sightings: Sightings, key: string): Uint8Array {
+  const body = new ByteWriter().u8(VERSION).varint(sightings.length);
+  for (const [address, ageMs] of sightings) body.text(address).varint(ageMs);
+  return Buffer.concat([macOf(body.view(), key), body.view()]);
+}
+
+/** Empty when it is malformed or from a stranger. Bytes after the list are skipped. */
+export function decodeGossip(bytes: Uint8Array, key: string): Sightings {
+  const body = bytes.subarray(MAC_BYTES);
+  if (body[0] !== VERSION || !timingSafeEqual(macOf(body, key), bytes.subarray(0, MAC_BYTES)))
+    return [];
+  const reader = new ByteReader(body, 1);
+  const length = Math.min(reader.varint(), NODES_MAX);
+  const sightings = Array.from({ length }, () => [reader.text(), reader.varint()] as const);
+  return reader.failed ? [] : sightings.filter(([address]) => isReachable(address));
+}
+
+function macOf(body: Uint8Array, key: string): Uint8Array {
+  return createHmac('sha256', key).update(body).digest();
+}
+
+function isReachable(address: Address): boolean {
+  return (parseAddress(address)?.port ?? 0) > 0;
+}
+
+function pick(addresses: readonly Address[], count: number): readonly Address[] {
+  const left = [...addresses];
+  return addresses.slice(0, count).flatMap(() => left.splice(randomInt(left.length), 1));
+}

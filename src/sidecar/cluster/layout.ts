@@ -1,0 +1,43 @@
+// The tables of a shard: see docs/formats.md. They do not depend on the application's schema.
+
+import type { TypedValue } from '../../result/typed-reader.ts';
+import { malformedRow, type Row } from '../rows/row.ts';
+
+/** The winning version of every row of the shard. */
+export const ROWS = 'sidecar_rows';
+
+/** The revisions of the schema; only the first shard has any. */
+export const SCHEMA = 'sidecar_schema';
+
+/** One row, which every transaction updates first to say which sidecar sends it. */
+export const SENDER = 'sidecar_sender';
+
+/** Each can be repeated. */
+export const CREATE_TABLES: readonly string[] = [
+  `CREATE TABLE IF NOT EXISTS ${ROWS} (object INTEGER, key, time INTEGER, hash INTEGER,
+     revision INTEGER, data BLOB, PRIMARY KEY (object, key)) WITHOUT ROWID`,
+  `CREATE TABLE IF NOT EXISTS ${SCHEMA} (number INTEGER PRIMARY KEY, revision TEXT)`,
+  `CREATE TABLE IF NOT EXISTS ${SENDER} (id INTEGER PRIMARY KEY, sender INTEGER, count INTEGER)`,
+];
+
+/** The number of columns of `ROWS`. */
+export const ROW_WIDTH = 6;
+
+/** A row of `ROWS`. @throws {QuorliteError} `corrupt` */
+export function storedRow([object, key, time, hash, revision, data]: readonly TypedValue[]): Row {
+  if (data !== null && !(data instanceof Uint8Array)) throw malformedRow();
+  return {
+    object: Number(object),
+    revision: Number(revision),
+    key: key instanceof Uint8Array ? key : integerOf(key),
+    time: integerOf(time),
+    hash: Number(hash),
+    data,
+  };
+}
+
+function integerOf(value: TypedValue | undefined): bigint {
+  if (typeof value === 'bigint') return value;
+  if (typeof value === 'number' && Number.isInteger(value)) return BigInt(value);
+  throw malformedRow();
+}

@@ -1,0 +1,36 @@
+import type { NodeId } from '../../base/ids.ts';
+import type { Databases } from '../../db/databases.ts';
+import { shardNames, STEP_MS } from './node-shards.ts';
+
+/** The leader of each shard, as this node knows it; null: there is none. */
+export async function leadersOf(databases: Databases): Promise<readonly (NodeId | null)[]> {
+  const shards = await Promise.all(shardNames(databases).map((name) => databases.find(name)));
+  return shards.map((shard) => shard.leader()?.id ?? null);
+}
+
+/** The nodes that can lead now, sorted. */
+export async function candidatesOf(databases: Databases): Promise<readonly NodeId[]> {
+  const nodes = await databases.main.nodes(0);
+  return nodes.flatMap(({ id, voter, reachable }) => (voter && reachable ? [id] : [])).sort();
+}
+
+/**
+ * Moves each shard to the node that its setting `shardLeader` names, or else to the nodes in turn.
+ * With `from`, only shards that this node leads are moved.
+ */
+export async function spreadLeaders(databases: Databases, from?: NodeId): Promise<void> {
+  const names = shardNames(databases);
+  const candidates = await candidatesOf(databases);
+  const chosen = new Map(
+    databases.known().map(({ name, settings }) => [name, settings.shardLeader]),
+  );
+  const moves = names.map(async (name, at) => {
+    const shard = await databases.find(name);
+    const leader = shard.leader()?.id;
+    const usual = names.length > 1 ? candidates[at % candidates.length] : undefined;
+    const wanted = candidates.find((id) => id === chosen.get(name)) ?? usual;
+    if (wanted !== undefined && wanted !== leader && (from ?? leader) === leader)
+      await shard.transferLeadership(wanted, STEP_MS);
+  });
+  await Promise.all(moves);
+}

@@ -1,0 +1,90 @@
+import { must } from '../../base/assert.ts';
+import { QuorliteError } from '../../base/errors.ts';
+import { MAIN } from '../../catalog/names.ts';
+import { decodeWork } from '../../command/decode.ts';
+import type { Database } from '../../db/database.ts';
+import type { Databases } from '../../db/databases.ts';
+import { NO_BOUNDS } from '../../db/request.ts';
+import type { Shards } from './shards.ts';
+
+/** Limit of one step in the cluster. */
+export const STEP_MS = 10_000;
+
+/** A write may have to wait for a large transaction of another node. */
+const WRITE_MS = 30_000;
+
+/** The name of a shard's database. */
+export function shardName(shard: number): string {
+  return shard === 0 ? MAIN : `shard-${shard + 1}`;
+}
+
+/** The names of the shards that exist, in order. */
+export function shardNames(databases: Databases): readonly string[] {
+  const known = new Set(databases.known().map(({ name }) => name));
+  const names: string[] = [];
+  while (known.has(shardName(names.length))) names.push(shardName(names.length));
+  return names;
+}
+
+/** Creates shards until there are `count`. Other nodes may do the same meanwhile. */
+export async function createShards(databases: Databases, count: number): Promise<void> {
+  if (shardNames(databases).length < count) await databases.list(STEP_MS);
+  for (let shard = shardNames(databases).length; shard < count; shard++) {
+    await databases.create(shardName(shard), STEP_MS).catch(async (error: unknown) => {
+      if (!(error instanceof QuorliteError && error.code === 'name-taken')) throw error;
+      await databases.list(STEP_MS);
+    });
+  }
+}
+
+/** The shards of a node in this process: at least `count`, each with the sink at URL `sink`. */
+export function nodeShards(
+  databases: Databases,
+  { count, sink }: { readonly count: number; readonly sink: string | null },
+): Shards {
+  /** As `open` gave them last. Indexes of one database mean nothing in its successor. */
+  let groups: readonly number[] = [];
+  const find = async (shard: number): Promise<Database> => {
+    const database = await databases.find(shardName(shard));
+    if (infoOf(shard)?.id === groups[shard]) return database;
+    throw new QuorliteError('moved', `The database ${shardName(shard)} was replaced`);
+  };
+  const infoOf = (shard: number) => databases.known().find(({ name }) => name === shardName(shard));
+  const decode = (work: Uint8Array) => must(decodeWork(work), () => 'Malformed request');
+  return {
+    async open() {
+      await createShards(databases, count);
+      const found = shardNames(databases).flatMap((_, shard) => infoOf(shard) ?? []);
+      for (const [shard, { id, name, settings }] of found.entries()) {
+        if (id === groups[shard]) continue;
+        // Each shard rotates a file of its own.
+        const url = shard > 0 && sink?.startsWith('file:') === true ? `${sink}.${name}` : sink;
+        if (!settings.changes) await databases.configure(name, { changes: true }, STEP_MS);
+        if (url !== null && settings.sinks['sidecar']?.url !== url)
+          await databases.configure(name, { sinks: { sidecar: { url } } }, STEP_MS);
+      }
+      groups = found.map(({ id }) => id);
+      const { clusterId } = databases.main.status();
+      return groups.map((id) => `${clusterId}/${id}`);
+    },
+    async execute({ shard, work, transaction, mayStayOpen }) {
+      const request = { work: decode(work), timeoutMs: WRITE_MS, forward: true, mayStayOpen };
+      return (await find(shard)).execute(
+        transaction === null ? request : { ...request, transaction },
+      );
+    },
+    async query({ shard, work }) {
+      const request = { ...NO_BOUNDS, work: decode(work), timeoutMs: STEP_MS, forward: true };
+      return (await find(shard)).query({ ...request, level: 'linearizable' });
+    },
+    async changes({ shard, after }) {
+      return (await find(shard)).changes({ after, timeoutMs: 0, isStored: true });
+    },
+    async wait({ shard, after }) {
+      await (await find(shard)).changes({ after, timeoutMs: STEP_MS, isStored: true });
+    },
+    async abandon({ shard, transaction }) {
+      (await find(shard)).abandon(transaction);
+    },
+  };
+}

@@ -1,0 +1,213 @@
+import { ByteWriter } from '../../base/bytes.ts';
+import { QuorliteError } from '../../base/errors.ts';
+import { type Change, workOf } from '../../catalog/ask.ts';
+import { ChangesReader } from '../../changes/reader.ts';
+import type { Value } from '../../command/command.ts';
+import { encodeWork } from '../../command/encode.ts';
+import type { Reply } from '../../db/request.ts';
+import { readTyped, type TypedValue } from '../../result/typed-reader.ts';
+import { writeCell } from '../rows/cell.ts';
+import { BATCH } from '../rows/outbox.ts';
+import { type Key, malformedRow, type Row, sizeOf } from '../rows/row.ts';
+import { hashOf, IS_NEWER } from '../rows/version.ts';
+import { decodeRevision, encodeRevision, type Revision } from '../schema/revision.ts';
+import { CREATE_TABLES, ROW_WIDTH, ROWS, SCHEMA, SENDER, storedRow } from './layout.ts';
+import type { Shards } from './shards.ts';
+
+/** Rows of one INSERT. Only two sizes are used, so that both statements stay prepared. */
+const STATEMENT_ROWS = 32;
+const [UPSERT_ONE, UPSERT_MANY] = [upsertSql(1), upsertSql(STATEMENT_ROWS)];
+
+const MARK_SENDER = `INSERT INTO ${SENDER} VALUES (1, ?1, 0)
+  ON CONFLICT DO UPDATE SET sender = ?1, count = count + 1`;
+
+const NEXT_ROWS = `FROM ${ROWS} WHERE object = ?1 AND key > ?2 ORDER BY key`;
+const SELECT_PAGE = `SELECT * ${NEXT_ROWS} LIMIT 1 + (
+  SELECT count(*) FROM (SELECT sum(size) OVER (ROWS UNBOUNDED PRECEDING) AS total FROM (
+    SELECT length(key) + ifnull(length(data), 0) AS size ${NEXT_ROWS} LIMIT ${BATCH.rows}
+  )) WHERE total < ${BATCH.bytes})`;
+
+/** Whole transactions of one shard. */
+export interface Received {
+  readonly rows: readonly Row[];
+  /** The index after which the next ones come. */
+  readonly through: number;
+  readonly hasRevisions: boolean;
+}
+
+/** The rows and the schema that the cluster has. Every write can be repeated without effect. */
+export class Store {
+  readonly #shards: Shards;
+
+  constructor(shards: Shards) {
+    this.#shards = shards;
+  }
+
+  /** Creates the tables of a shard. Gives an index at the end of a transaction, to follow from. */
+  async prepare(shard: number): Promise<number> {
+    const create = CREATE_TABLES.map((sql): Change => [sql]);
+    return (await this.#commit(shard, [[...create, [MARK_SENDER, 0n]]])).index;
+  }
+
+  /** The revisions after the first `count`. */
+  async revisionsAfter(count: number): Promise<readonly Revision[]> {
+    const values = await this.#read(0, [`SELECT revision FROM ${SCHEMA} WHERE number > ?`, count]);
+    return values.map((text) => decodeRevision(String(text)));
+  }
+
+  /** Appends revisions, unless the cluster has one with the number of the first. */
+  async propose(revisions: readonly Revision[]): Promise<void> {
+    const sql = `INSERT INTO ${SCHEMA} SELECT value ->> 'number', value FROM json_each(?1)
+      WHERE (SELECT count(*) FROM ${SCHEMA}) < ?1 ->> '$[0].number'`;
+    await this.#commit(0, [[[sql, `[${revisions.map(encodeRevision).join()}]`]]]);
+  }
+
+  /** Merges rows into `count` shards. With one shard that is one transaction. */
+  async write(
+    rows: Iterable<Row>,
+    { sender, count }: { readonly sender: number; readonly count: number },
+  ): Promise<void> {
+    const write = (shard: number, some: Iterable<Row>) =>
+      this.#commit(shard, requestsOf(some, sender));
+    if (count === 1) {
+      await write(0, rows);
+      return;
+    }
+    const parts = [...Map.groupBy(rows, (row) => shardOf(row, count))];
+    for (const outcome of await Promise.allSettled(
+      parts.map(([shard, some]) => write(shard, some)),
+    ))
+      if (outcome.status === 'rejected') throw QuorliteError.from(outcome.reason, 'sql');
+  }
+
+  /** The next rows of a table in a shard, by key; empty: there are no more. */
+  async page(
+    shard: number,
+    { object, after }: { readonly object: number; readonly after: Key | null },
+  ): Promise<readonly Row[]> {
+    const values = await this.#read(shard, [SELECT_PAGE, BigInt(object), after ?? -Infinity]);
+    return Array.from({ length: values.length / ROW_WIDTH }, (_, at) =>
+      storedRow(values.slice(at * ROW_WIDTH, (at + 1) * ROW_WIDTH)),
+    );
+  }
+
+  /** Waits until this node has all that a shard has committed; gives that index. */
+  async catchUp(shard: number): Promise<number> {
+    return (await this.#shards.query({ shard, work: encodeWork(workOf([], false)) })).index;
+  }
+
+  /** The next transactions, without the rows of `sender`. @throws {QuorliteError} `not-kept` */
+  async receive(
+    shard: number,
+    { after, sender }: { readonly after: number; readonly sender: number },
+  ): Promise<Received> {
+    const rows: Row[] = [];
+    let [isOwn, isOpen, hasRevisions] = [false, false, false];
+    for (let from = after; ;) {
+      const { records, through } = await this.#shards.changes({ shard, after: from });
+      for (const { bytes, index } of records) {
+        const reader = new ChangesReader(bytes);
+        for (const change of reader.items()) {
+          isOpen = change !== null;
+          isOwn &&= isOpen;
+          if (change === null || change.kind === 'schema' || change.after === null) continue;
+          const { name } = change.table;
+          if (name === ROWS && !isOwn) rows.push(storedRow(change.after.values));
+          if (name === SENDER) isOwn = change.after.values[1] === sender;
+          hasRevisions ||= name === SCHEMA;
+        }
+        if (!reader.isWhole) throw malformedRow();
+        if (!isOpen && rows.length >= BATCH.rows) return { rows, through: index, hasRevisions };
+      }
+      if (!isOpen) return { rows, through, hasRevisions };
+      // Another node has given the beginning, and this one does not have the rest yet.
+      if (records.length === 0) return { rows: [], through: after, hasRevisions };
+      from = through;
+    }
+  }
+
+  async #read(shard: number, statement: Change): Promise<readonly TypedValue[]> {
+    return valuesOf(
+      await this.#shards.query({ shard, work: encodeWork(workOf([statement], false)) }),
+    );
+  }
+
+  /** Executes requests as one transaction. Each is built while the one before is under way. */
+  async #commit(shard: number, requests: Iterable<readonly Change[]>): Promise<Reply> {
+    let transaction: string | null = null;
+    const execute = async (work: Uint8Array, mayStayOpen: boolean): Promise<Reply> => {
+      const reply = await this.#shards.execute({ shard, work, transaction, mayStayOpen });
+      transaction = reply.transaction;
+      valuesOf(reply);
+      return reply;
+    };
+    let held: readonly Change[] | null = null;
+    let running = null as Promise<Reply> | null;
+    const sendPart = async (part: readonly Change[]): Promise<void> => {
+      const work = encodeWork(
+        workOf(running === null ? [['BEGIN IMMEDIATE'], ...part] : part, false),
+      );
+      await running;
+      running = execute(work, true);
+    };
+    try {
+      for (const request of requests) {
+        if (held !== null) await sendPart(held);
+        held = request;
+      }
+      if (running === null) return await execute(encodeWork(workOf(held ?? [], true)), false);
+      await sendPart(held ?? []);
+      await running;
+      return await execute(encodeWork(workOf([['COMMIT']], false)), false);
+    } finally {
+      await running?.catch(() => {});
+      if (transaction !== null) await this.#shards.abandon({ shard, transaction });
+    }
+  }
+}
+
+const hashed = new ByteWriter();
+
+/** The shard of a row, by the hash of its table and its primary key. */
+export function shardOf({ object, key }: Pick<Row, 'object' | 'key'>, count: number): number {
+  hashed.reset();
+  return hashOf(writeCell(hashed.varint(object), key).view()) % count;
+}
+
+function* requestsOf(rows: Iterable<Row>, sender: number): Generator<readonly Change[]> {
+  let statements: Change[] = [[MARK_SENDER, BigInt(sender)]];
+  let values: Value[] = [];
+  let [count, bytes] = [0, 0];
+  const take = (): readonly Change[] => {
+    while (values.length > 0) statements.push([UPSERT_ONE, ...values.splice(0, ROW_WIDTH)]);
+    const taken = statements;
+    [statements, count, bytes] = [[], 0, 0];
+    return taken;
+  };
+  for (const row of rows) {
+    if (count >= BATCH.rows || (count > 0 && bytes + sizeOf(row) > BATCH.bytes)) yield take();
+    count++;
+    bytes += sizeOf(row);
+    values.push(row.object, row.key, row.time, row.hash, row.revision, row.data);
+    if (values.length < STATEMENT_ROWS * ROW_WIDTH) continue;
+    statements.push([UPSERT_MANY, ...values]);
+    values = [];
+  }
+  yield take();
+}
+
+function upsertSql(rows: number): string {
+  return `INSERT INTO ${ROWS} VALUES ${Array.from({ length: rows }, () => '(?,?,?,?,?,?)').join()}
+    ON CONFLICT DO UPDATE SET time = excluded.time, hash = excluded.hash,
+    revision = excluded.revision, data = excluded.data WHERE ${IS_NEWER}`;
+}
+
+/** The values of the last result. @throws {QuorliteError} `sql` when a statement has failed */
+function valuesOf({ body }: Reply): readonly TypedValue[] {
+  let values: readonly TypedValue[] = [];
+  for (const result of readTyped(body, false)) {
+    if (result.kind === 'error') throw new QuorliteError('sql', result.message);
+    values = result.values;
+  }
+  return values;
+}

@@ -1,0 +1,167 @@
+import { DatabaseSync, type SQLInputValue, type StatementSync } from 'node:sqlite';
+import { setTimeout as delay } from 'node:timers/promises';
+
+import { messageOf, QuorliteError } from '../../base/errors.ts';
+import { type FileState, INITIAL_STATE, STATE } from './layout.ts';
+
+/** How long one attempt waits for the write lock. */
+const LOCK_WAIT_MS = 1000;
+
+/**
+ * After it has held the write lock for `REST_MS_MIN`, the sidecar leaves it free for as long as it
+ * held it. SQLite's busy handler tries at least every 100 ms, so a longer rest is not needed.
+ */
+const REST_MS_MIN = 20;
+const REST_MS_MAX = 110;
+
+/** Primary result codes of SQLite. */
+const CODE = { error: 1, busy: 5, io: 10, full: 13, tooBig: 18, constraint: 19, mismatch: 20 };
+
+/** The sidecar's connection to the application's file. Rows are arrays, integers are bigints. */
+export class AppFile implements Disposable {
+  readonly path: string;
+  readonly #database: DatabaseSync;
+  readonly #statements = new Map<string, StatementSync>();
+  #restUntil = 0;
+
+  /** Creates the file if there is none. */
+  constructor(path: string) {
+    this.path = path;
+    this.#database = new DatabaseSync(path, {
+      // The node that made a change has checked it, and has captured its cascades.
+      enableForeignKeyConstraints: false,
+      enableDoubleQuotedStringLiterals: true,
+      defensive: false,
+      readBigInts: true,
+      returnArrays: true,
+      timeout: LOCK_WAIT_MS,
+    });
+  }
+
+  /** A prepared statement, kept until `reloadSchema`. */
+  prepare(sql: string): StatementSync {
+    let statement = this.#statements.get(sql);
+    if (statement === undefined) {
+      statement = this.#database.prepare(sql);
+      this.#statements.set(sql, statement);
+    }
+    return statement;
+  }
+
+  exec(sql: string): void {
+    this.#database.exec(sql);
+  }
+
+  /** Runs the first statement of `sql`; gives the number of changed rows. */
+  run(sql: string, ...values: readonly SQLInputValue[]): number {
+    return Number(this.prepare(sql).run(...values).changes);
+  }
+
+  all<Row>(sql: string, ...values: readonly SQLInputValue[]): Row[] {
+    return this.prepare(sql).all(...values) as Row[];
+  }
+
+  /** The first value of the first row; 0 when there is none. */
+  number(sql: string, ...values: readonly SQLInputValue[]): number {
+    return Number(this.all<[unknown]>(sql, ...values)[0]?.[0] ?? 0);
+  }
+
+  get<Key extends keyof FileState>(key: Key): FileState[Key] {
+    const [row] = this.all<[string]>(`SELECT value FROM ${STATE} WHERE key = ?`, key);
+    return row === undefined ? INITIAL_STATE[key] : (JSON.parse(row[0]) as FileState[Key]);
+  }
+
+  set<Key extends keyof FileState>(key: Key, value: FileState[Key]): void {
+    const sql = `INSERT INTO ${STATE} VALUES (?, ?)
+      ON CONFLICT DO UPDATE SET value = excluded.value WHERE value != excluded.value`;
+    this.run(sql, key, JSON.stringify(value));
+  }
+
+  /** Makes SQLite read the schema again. */
+  reloadSchema(): void {
+    this.#statements.clear();
+    this.exec('PRAGMA writable_schema = RESET');
+  }
+
+  /**
+   * Runs `work` in a write transaction.
+   *
+   * @throws {QuorliteError} `locked` when the application keeps the write lock; `disk-full`, `disk`
+   */
+  async write<T>(work: () => T): Promise<T> {
+    await this.#lock();
+    const start = performance.now();
+    try {
+      const result = work();
+      this.exec('COMMIT');
+      return result;
+    } catch (error) {
+      if (this.#database.isTransaction) this.exec('ROLLBACK');
+      throw this.#explained(error);
+    } finally {
+      const end = performance.now();
+      const restMs = Math.max(0, this.#restUntil - start) + end - start;
+      this.#restUntil = end + Math.min(restMs, REST_MS_MAX);
+    }
+  }
+
+  /** Runs `work`. If SQLite refuses one of its statements, undoes it and gives the message. */
+  attempt(work: () => void): string | null {
+    this.exec('SAVEPOINT attempt');
+    try {
+      work();
+      this.exec('RELEASE attempt');
+      return null;
+    } catch (error) {
+      if (!isRefusal(error)) throw error;
+      this.exec('ROLLBACK TO attempt; RELEASE attempt');
+      return messageOf(error);
+    }
+  }
+
+  [Symbol.dispose](): void {
+    if (this.#database.isOpen) this.#database.close();
+  }
+
+  /** SQLite's own busy handler sleeps too long to get the lock between two busy transactions. */
+  async #lock(): Promise<void> {
+    const restMs = this.#restUntil - performance.now();
+    if (restMs >= REST_MS_MIN) await delay(restMs);
+    const deadline = performance.now() + LOCK_WAIT_MS;
+    for (;;) {
+      try {
+        this.exec('PRAGMA busy_timeout = 0; BEGIN IMMEDIATE');
+        return;
+      } catch (error) {
+        if (codeOf(error) !== CODE.busy || performance.now() > deadline)
+          throw this.#explained(error);
+      } finally {
+        this.exec(`PRAGMA busy_timeout = ${LOCK_WAIT_MS}`);
+      }
+      await delay(1);
+    }
+  }
+
+  #explained(cause: unknown): unknown {
+    const start = `Cannot write to ${this.path}`;
+    switch (codeOf(cause)) {
+      case CODE.busy:
+        return new QuorliteError('locked', `${start}: the application holds the write lock`);
+      case CODE.full:
+        return new QuorliteError('disk-full', `${start}: the disk is full. Free some space`);
+      case CODE.io:
+        return new QuorliteError('disk', `${start}: ${messageOf(cause)}`, { cause });
+      default:
+        return cause;
+    }
+  }
+}
+
+/** Whether SQLite refused a statement for its text or its values, and not for a failed disk. */
+export function isRefusal(error: unknown): boolean {
+  return [CODE.error, CODE.tooBig, CODE.constraint, CODE.mismatch].includes(codeOf(error));
+}
+
+function codeOf(error: unknown): number {
+  return error instanceof Error && 'errcode' in error ? Number(error.errcode) & 0xff : 0;
+}

@@ -1,0 +1,107 @@
+import { existsSync, realpathSync, rmSync } from 'node:fs';
+import { DatabaseSync } from 'node:sqlite';
+
+import { messageOf, QuorliteError } from '../../base/errors.ts';
+import { DirectoryLock } from '../../storage/lock.ts';
+import { AppFile } from './app-file.ts';
+import { CREATE_TABLES, FILE_VERSION, PREFIX, STATE } from './layout.ts';
+import { quoted } from './sql-text.ts';
+
+/** The first version whose node:sqlite has `defensive` and the other options that are used. */
+const NODE_MIN = '24.12';
+
+/** A transaction that fits in the cache is written to the disk once. */
+const CACHE_KIB = 65_536;
+
+/**
+ * Opens the application's file, or creates it.
+ *
+ * @throws {QuorliteError} `configuration` or `wrong-version`, with what to do
+ */
+export function openFile(path: string): AppFile {
+  let file: AppFile | null = null;
+  try {
+    if (!('enableDefensive' in DatabaseSync.prototype))
+      throw new Error(`the sidecar needs Node.js ${NODE_MIN} or newer, not ${process.version}`);
+    file = new AppFile(path);
+    check(file);
+    // What a power loss takes back is sent or received again.
+    file.exec(`PRAGMA synchronous = NORMAL; PRAGMA cache_size = -${CACHE_KIB}`);
+    // The node that wrote a row has checked it, maybe with functions of the application.
+    file.exec('PRAGMA ignore_check_constraints = ON');
+    return file;
+  } catch (cause) {
+    file?.[Symbol.dispose]();
+    const { code } = QuorliteError.from(cause, 'configuration');
+    throw new QuorliteError(code, `Cannot replicate ${path}: ${messageOf(cause)}`, { cause });
+  }
+}
+
+/** Keeps other sidecars away from a file that exists. @throws {QuorliteError} `locked` */
+export function lockFile(path: string): Disposable {
+  try {
+    return DirectoryLock.acquire(lockPathOf(path));
+  } catch (cause) {
+    if (!(cause instanceof QuorliteError) || cause.code !== 'locked') throw cause;
+    const text = `Cannot use ${path}: another sidecar replicates this file. Stop it first`;
+    throw new QuorliteError('locked', text, { cause });
+  }
+}
+
+/** Adds the sidecar's tables unless they exist. Needs the write lock. */
+export function install(file: AppFile): void {
+  if (isInstalled(file)) return;
+  // Marmot itself may have used the file before.
+  uninstall(file);
+  file.exec(CREATE_TABLES);
+}
+
+/** Whether the file has the sidecar's tables. */
+export function isInstalled(file: AppFile): boolean {
+  return file.number('SELECT 1 FROM sqlite_schema WHERE name = ?', STATE) === 1;
+}
+
+/**
+ * Removes everything that a sidecar has added to a file.
+ *
+ * @throws {QuorliteError} `locked` while a sidecar runs; `configuration` when there is no file
+ */
+export async function cleanUp(path: string): Promise<void> {
+  const file = openExisting(path);
+  let lock: Disposable | null = null;
+  try {
+    lock = lockFile(path);
+    await file.write(() => uninstall(file));
+    rmSync(lockPathOf(path));
+  } finally {
+    lock?.[Symbol.dispose]();
+    file[Symbol.dispose]();
+  }
+}
+
+/** Opens a file in any journal mode. @throws {QuorliteError} `configuration` when there is none */
+export function openExisting(path: string): AppFile {
+  if (existsSync(path)) return new AppFile(path);
+  throw new QuorliteError('configuration', `Cannot open ${path}: there is no such file`);
+}
+
+function uninstall(file: AppFile): void {
+  const sql = `SELECT type, name FROM sqlite_schema WHERE name GLOB '${PREFIX}*'`;
+  for (const [type, name] of file.all<[string, string]>(sql))
+    file.exec(`DROP ${type} IF EXISTS ${quoted(name)}`);
+}
+
+function lockPathOf(path: string): string {
+  return `${realpathSync(path)}-sidecar`;
+}
+
+function check(file: AppFile): void {
+  const pragma = (name: string): string => file.all<[string]>(`PRAGMA ${name}`)[0]?.[0] ?? '';
+  if (file.number('PRAGMA page_count') === 0) pragma('journal_mode = WAL');
+  if (pragma('journal_mode') !== 'wal')
+    throw new Error(`it is not in WAL mode. Run: sqlite3 ${file.path} 'PRAGMA journal_mode=WAL'`);
+  if (pragma('encoding') !== 'UTF-8')
+    throw new Error('its texts are UTF-16. Dump it, and load the dump into a new file');
+  if (isInstalled(file) && file.get('version') > FILE_VERSION)
+    throw new QuorliteError('wrong-version', 'a newer quorlite has used it. Upgrade this one');
+}

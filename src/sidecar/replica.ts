@@ -1,0 +1,235 @@
+import { randomInt } from 'node:crypto';
+
+import { assert } from '../base/assert.ts';
+import type { AppFile } from './file/app-file.ts';
+import { hideTriggers } from './file/hide-triggers.ts';
+import { install } from './file/install.ts';
+import { OUTBOX, VERSIONS, WAITING } from './file/layout.ts';
+import { isSameSql } from './file/sql-text.ts';
+import { ChangeLog } from './rows/change-log.ts';
+import { Merge } from './rows/merge.ts';
+import { Outbox } from './rows/outbox.ts';
+import { SCAN_START, type ScanPosition } from './rows/scan.ts';
+import { Table } from './rows/table.ts';
+import { followSchema } from './schema/capture.ts';
+import { keyColumns } from './schema/columns.ts';
+import { unbind } from './schema/match.ts';
+import type { TablePatterns } from './schema/objects.ts';
+import { Reconciliation } from './schema/reconcile.ts';
+import type { Revision } from './schema/revision.ts';
+import {
+  forgetVersions,
+  loadTracked,
+  saveTracked,
+  sharedNames,
+  type Tracked,
+} from './schema/tracked.ts';
+
+/** How long one transaction takes entries from the change log. */
+const COLLECT_MS = 100;
+
+/**
+ * The application's file as one copy of the replicated tables. It does not talk to the cluster.
+ *
+ * Invariant: a received row is merged only while the change log is empty. So the stored versions
+ * describe the file, and a write is later than every row that the application could have read.
+ */
+export class FileReplica {
+  readonly file: AppFile;
+  readonly log: ChangeLog;
+  readonly outbox: Outbox;
+  /** Scans that are not complete, by slot. */
+  readonly scans: Map<number, ScanPosition> = new Map();
+  /** Changes with the schema: rows that were sent before may be needed in this file again. */
+  sender: number = newSender();
+  readonly #patterns: TablePatterns;
+  #tracked: readonly Tracked[] = [];
+  #revisions: readonly Revision[] = [];
+  /** Tables whose logged changes are sent, by slot. */
+  #sending: ReadonlyMap<number, Table> = new Map();
+  #tables: ReadonlyMap<number, Table> = new Map();
+  /** What `#cookie` gave when the triggers were made, and when the cluster agreed. */
+  #captured = '';
+  #agreed = '';
+  #hasHiddenTriggers = false;
+
+  constructor(file: AppFile, patterns: TablePatterns) {
+    this.file = file;
+    this.log = new ChangeLog(file);
+    this.outbox = new Outbox(file);
+    this.#patterns = patterns;
+  }
+
+  /** The tables that are replicated in both directions, by their ids in the cluster. */
+  get tables(): ReadonlyMap<number, Table> {
+    return this.#tables;
+  }
+
+  /** All objects, as of the last `reconcile`. */
+  get tracked(): readonly Tracked[] {
+    return this.#tracked;
+  }
+
+  /** False: `reconcile` is needed before rows can be exchanged. */
+  get isAgreed(): boolean {
+    return this.#agreed === this.#cookie();
+  }
+
+  /** Makes sure that all tables have their triggers. */
+  async capture(): Promise<void> {
+    if (this.#captured !== '' && this.#captured === this.#cookie()) return;
+    this.#captured = await this.#changeSchema(() => {
+      install(this.file);
+      this.scan(followSchema(this.file, this.#patterns));
+      return this.#cookie();
+    });
+  }
+
+  /** Begins a scan of these tables, or of all. */
+  scan(slots: Iterable<number> = loadTracked(this.file).map(({ slot }) => slot)): void {
+    for (const slot of slots) this.scans.set(slot, SCAN_START);
+  }
+
+  /** Changes over to other shards. They get every row again, with the time that it has. */
+  async useShards(ids: readonly string[]): Promise<void> {
+    const { file } = this;
+    await this.#changeSchema(() => {
+      const [first] = file.get('shards');
+      const isNewSchema = first !== ids[0];
+      for (const one of loadTracked(file))
+        saveTracked(file, {
+          ...(isNewSchema ? unbind(one) : one),
+          needsResend: first !== undefined,
+        });
+      // Their rows have ids of the old schema.
+      if (isNewSchema)
+        file.exec(`DELETE FROM ${VERSIONS} WHERE (slot, key) IN (SELECT slot, key FROM ${WAITING});
+          DELETE FROM ${WAITING}; DELETE FROM ${OUTBOX}`);
+      file.set('shards', ids);
+      file.set('applied', []);
+    });
+    this.scan();
+  }
+
+  /** Compares the schema with the cluster's; see `Reconciliation`. */
+  async reconcile(
+    revisions: readonly Revision[],
+  ): Promise<{ readonly proposals: readonly Revision[]; readonly hasFailures: boolean }> {
+    const { cookie, ...outcome } = await this.#changeSchema(() => {
+      const reconciliation = new Reconciliation(this.file, revisions, this.#patterns);
+      const proposals = reconciliation.run();
+      const { recaptured, restored, failures } = reconciliation;
+      this.scan(recaptured);
+      this.#openTables(revisions);
+      // The rest of a transaction may have gone with its table.
+      if (!this.log.observe()) this.outbox.end();
+      if (restored.size > 0) this.#collect(Infinity);
+      for (const slot of restored) forgetVersions(this.file, slot);
+      return { proposals, hasFailures: failures.size > 0, cookie: this.#cookie() };
+    });
+    this.sender = newSender();
+    this.#captured = cookie;
+    if (outcome.proposals.length === 0) this.#agreed = cookie;
+    return outcome;
+  }
+
+  /**
+   * Moves the change log to the outbox, and then runs `work` in the same transaction. False: `work`
+   * has not run, because the schema has changed or the change log is too long for one transaction.
+   */
+  async merge(work: (merge: Merge) => void): Promise<boolean> {
+    const { file } = this;
+    let hasBegun = false;
+    const transaction = (): boolean => {
+      if (!this.isAgreed) return false;
+      hasBegun = true;
+      if (!this.#hasHiddenTriggers) this.#hideTriggers();
+      this.outbox.trim();
+      if (!this.#collect(performance.now() + COLLECT_MS)) return false;
+      const merge = new Merge(file, this.#revisions);
+      work(merge);
+      merge.finish();
+      assert(!this.log.observe(), () => 'A trigger has captured a received row');
+      file.set('clock', String(merge.clock));
+      const { outgoing: rows } = merge;
+      if (rows.length > 0)
+        this.outbox.add({ rows, sender: this.sender, createdMs: Date.now(), isEnd: true });
+      return true;
+    };
+    return await file.write(transaction).catch((error: unknown) => {
+      // What is in memory may be ahead of the file now.
+      if (hasBegun) this.#agreed = '';
+      throw error;
+    });
+  }
+
+  /** Says whether the change log is empty afterwards. */
+  #collect(deadline: number): boolean {
+    do {
+      const taken = this.log.take(this.#sending);
+      if (taken === null) return true;
+      const { entries, isEnd } = taken;
+      const merge = new Merge(this.file, this.#revisions);
+      for (const entry of entries) merge.written(entry);
+      this.file.set('clock', String(merge.clock));
+      const createdMs = entries[0]?.createdMs ?? Date.now();
+      this.outbox.add({ rows: merge.outgoing, sender: this.sender, createdMs, isEnd });
+    } while (performance.now() < deadline);
+    return !this.log.observe();
+  }
+
+  #changeSchema<T>(change: () => T): Promise<T> {
+    return this.file.write(() => {
+      this.#agreed = '';
+      this.#hasHiddenTriggers = false;
+      this.file.reloadSchema();
+      return change();
+    });
+  }
+
+  #openTables(revisions: readonly Revision[]): void {
+    this.#revisions = revisions;
+    this.#tracked = loadTracked(this.file);
+    const tables = this.#tracked.flatMap((one) => {
+      const revision = revisions[one.revision - 1];
+      if (revision === undefined || keyColumns(revision.columns).length === 0) return [];
+      // The last changes of a dropped table are still sent.
+      const isKnown =
+        one.object.sql === null
+          ? one.columns.map(({ id }) => id).join() === revision.columns.map(({ id }) => id).join()
+          : isSameSql(one.object.sql, revision.sql);
+      return isKnown ? [new Table(this.file, one, revision)] : [];
+    });
+    this.#sending = new Map(tables.map((table) => [table.tracked.slot, table]));
+    this.#listTables();
+    this.log.rewind();
+  }
+
+  #listTables(): void {
+    const running = [...this.#sending.values()].filter(({ tracked }) => tracked.stopped === null);
+    this.#tables = new Map(running.map((table) => [table.revision.object, table]));
+  }
+
+  #hideTriggers(): void {
+    hideTriggers(this.file, { shared: sharedNames(this.file), captures: false });
+    for (const table of this.#tables.values()) {
+      const refusal = this.file.attempt(() => table.check());
+      if (refusal === null) continue;
+      table.tracked.stopped = `the sidecar's SQLite cannot write to it: ${refusal}`;
+      saveTracked(this.file, table.tracked);
+    }
+    this.#listTables();
+    this.#hasHiddenTriggers = true;
+  }
+
+  /** Changes with the schema, and when somebody asks to resume a table. */
+  #cookie(): string {
+    const { file } = this;
+    const versions = [file.number('PRAGMA schema_version'), file.number('PRAGMA user_version')];
+    return JSON.stringify([versions, file.get('resume')]);
+  }
+}
+
+function newSender(): number {
+  return randomInt(1, 2 ** 47);
+}

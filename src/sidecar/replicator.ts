@@ -1,0 +1,315 @@
+import { QuorliteError } from '../base/errors.ts';
+import type { Shards } from './cluster/shards.ts';
+import { type Received, Store } from './cluster/store.ts';
+import type { AppFile } from './file/app-file.ts';
+import { WAITING } from './file/layout.ts';
+import { FileReplica } from './replica.ts';
+import { BATCH } from './rows/outbox.ts';
+import type { Key } from './rows/row.ts';
+import { correct, scan } from './rows/scan.ts';
+import { calendarOf } from './rows/version.ts';
+import type { TablePatterns } from './schema/objects.ts';
+import { latestOf, type Revision } from './schema/revision.ts';
+import { markIncomplete, saveTracked } from './schema/tracked.ts';
+
+/** A migration that has failed is tried again after so many times its duration. */
+const RETRY_FACTOR = 20;
+
+/** How a file is replicated. */
+export interface ReplicatorOptions extends TablePatterns {
+  /** A transaction with more changed rows is replicated in parts. */
+  readonly transactionRows: number;
+  /** For what people should know, and what needs no retry. */
+  readonly warn: (message: string) => void;
+}
+
+/**
+ * The steps that exchange rows between one file and the cluster. They run one at a time, in any
+ * order. Each does a limited amount of work and says whether there was any. A step that fails can
+ * be repeated, and the process may be killed at any point.
+ */
+export class Replicator {
+  readonly replica: FileReplica;
+  /** Rows since the start, and how old the last received one was. */
+  readonly counts = { sent: 0, received: 0, delayMs: 0 };
+  /** The applied index of each shard. The file may have an earlier one while no rows come. */
+  applied: readonly number[] = [];
+  readonly #file: AppFile;
+  readonly #shards: Shards;
+  readonly #store: Store;
+  readonly #options: ReplicatorOptions;
+  #revisions: readonly Revision[] = [];
+  /** Repeated until the outcome is known. */
+  #proposals: readonly Revision[] = [];
+  #mayLackRevisions = true;
+  #retryAt = Infinity;
+  #rowsMax: number;
+  #copying: { readonly object: number; readonly shard: number; readonly after: Key | null } | null =
+    null;
+  /** For each shard, the index that has to be applied before waiting rows are resolved. */
+  #barrier: number[] | null = null;
+
+  constructor(file: AppFile, shards: Shards, options: ReplicatorOptions) {
+    this.replica = new FileReplica(file, options);
+    this.#file = file;
+    this.#shards = shards;
+    this.#store = new Store(shards);
+    this.#options = options;
+    this.#rowsMax = options.transactionRows;
+  }
+
+  /** Whether the file and the cluster agree on the schema, so that rows can be exchanged. */
+  get isReady(): boolean {
+    return this.applied.length > 0 && !this.#mayLackRevisions && this.replica.isAgreed;
+  }
+
+  /** The ids of the tables that are being copied from the cluster. */
+  get incomplete(): readonly number[] {
+    return this.#file.get('incomplete').filter((object) => this.replica.tables.has(object));
+  }
+
+  /** Finds the shards. To be repeated from time to time, because they can change. */
+  async connect(): Promise<void> {
+    await this.replica.capture();
+    const ids = await this.#shards.open();
+    if (ids.join() !== this.#file.get('shards').join()) {
+      this.applied = [];
+      await this.replica.useShards(ids);
+    }
+    if (performance.now() >= this.#retryAt) this.#mayLackRevisions = true;
+    if (this.applied.length > 0) return;
+    [this.#revisions, this.#proposals, this.#barrier] = [[], [], null];
+    this.#mayLackRevisions = true;
+    this.replica.scan();
+    const stored = this.#file.get('applied');
+    if (stored.length > 0) this.applied = stored;
+    else
+      await this.#beginCopy(await Promise.all(ids.map((_, shard) => this.#store.prepare(shard))));
+  }
+
+  /** Exchanges changes of the schema. */
+  async agree(): Promise<boolean> {
+    if (this.isReady) return false;
+    await this.replica.capture();
+    if (this.applied.length === 0) await this.connect();
+    if (this.#proposals.length > 0) await this.#store.propose(this.#proposals);
+    this.#proposals = [];
+    await this.#readRevisions();
+    const start = performance.now();
+    const { proposals, hasFailures } = await this.replica.reconcile(this.#revisions);
+    this.#retryAt = hasFailures ? start + RETRY_FACTOR * (performance.now() - start) : Infinity;
+    this.#proposals = proposals;
+    this.#mayLackRevisions = false;
+    if (!this.replica.tables.has(this.#copying?.object ?? 0)) this.#copying = null;
+    if (proposals.length === 0) await this.save();
+    return true;
+  }
+
+  /** Moves the application's changes from the change log to the outbox. */
+  async collect(): Promise<boolean> {
+    if (!this.isReady || !this.replica.log.observe()) return false;
+    await this.save();
+    return true;
+  }
+
+  /** Stores how far sending and receiving are. */
+  async save(): Promise<void> {
+    if (this.isReady) await this.replica.merge(() => this.#file.set('applied', this.applied));
+  }
+
+  /** Sends the next transactions of the outbox. */
+  async send(): Promise<boolean> {
+    const { outbox } = this.replica;
+    const count = this.applied.length;
+    const unit =
+      count === 0
+        ? null
+        : outbox.next(Math.min(this.#rowsMax, count > 1 ? count * BATCH.rows : Infinity));
+    if (unit === null) return false;
+    try {
+      if (unit.count > 0)
+        await this.#store.write(outbox.rowsOf(unit), { sender: unit.sender, count });
+    } catch (error) {
+      // Together with the rows that it replaces, it may exceed what a transaction can change.
+      if (hasCode(error, 'sql') || hasCode(error, 'too-large'))
+        this.#rowsMax = Math.ceil(unit.count / 2);
+      throw error;
+    }
+    outbox.acknowledge(unit);
+    this.counts.sent += unit.count;
+    if (!unit.isCut) this.#rowsMax = this.#options.transactionRows;
+    else if (count === 1)
+      this.#options.warn(
+        `A large transaction or backlog is replicated in parts of ${unit.count} rows: ` +
+          'see --transaction-rows',
+      );
+    return true;
+  }
+
+  /** Applies the next transactions of these shards, together with their applied indexes. */
+  async receive(shards: readonly number[]): Promise<boolean> {
+    if (!this.isReady) return false;
+    const { sender } = this.replica;
+    const applied = [...this.applied];
+    const parts: Received[] = [];
+    for (const shard of shards) {
+      const after = applied[shard] ?? 0;
+      try {
+        const part = await this.#store.receive(shard, { after, sender });
+        // Entries that change nothing, such as the first of a term, have no place in the stream.
+        if (part.through === after && this.#barrier !== null) this.#barrier[shard] = 0;
+        applied[shard] = part.through;
+        parts.push(part);
+      } catch (error) {
+        if (!hasCode(error, 'not-kept')) throw error;
+        await this.#beginCopy(this.applied.with(shard, await this.#store.prepare(shard)));
+        return true;
+      }
+    }
+    const rows = parts.flatMap((part) => part.rows);
+    const hasMoved = applied.join() !== this.applied.join();
+    if (rows.length > 0 && !(await this.#apply(rows, applied))) return true;
+    this.applied = applied;
+    this.#mayLackRevisions ||= parts.some((part) => part.hasRevisions);
+    const writtenMs = calendarOf(rows.at(-1)?.time ?? 0n);
+    if (writtenMs > 0) this.counts.delayMs = Date.now() - writtenMs;
+    return hasMoved;
+  }
+
+  /** Copies the next rows of a table whose changes the file may have missed. */
+  async copy(): Promise<boolean> {
+    const [first] = this.isReady ? this.incomplete : [];
+    if (first === undefined) return false;
+    const { object, shard, after } = this.#copying ?? { object: first, shard: 0, after: null };
+    const rows = await this.#store.page(shard, { object, after });
+    const last = rows.at(-1);
+    if (last !== undefined) {
+      if (await this.#apply(rows, this.applied)) this.#copying = { object, shard, after: last.key };
+    } else if (shard + 1 < this.applied.length)
+      this.#copying = { object, shard: shard + 1, after: null };
+    else {
+      const file = this.#file;
+      await file.write(() =>
+        file.set(
+          'incomplete',
+          file.get('incomplete').filter((id) => id !== object),
+        ),
+      );
+      this.#copying = null;
+    }
+    return true;
+  }
+
+  /** Scans the next rows. Copies come first, so that rows which the cluster has are not sent. */
+  async scan(): Promise<boolean> {
+    const { scans, tables, outbox } = this.replica;
+    const table = [...tables.values()].find(({ tracked }) => scans.has(tracked.slot));
+    const position = scans.get(table?.tracked.slot ?? 0);
+    if (table === undefined || position === undefined || !this.isReady) return false;
+    if (this.incomplete.length > 0 || outbox.backlog.rows > BATCH.rows) return false;
+    const { tracked } = table;
+    const { suspects, keyless, next } = scan(this.#file, table, position);
+    if (suspects.length > 0 || next === null) {
+      const isDone = await this.replica.merge((merge) => {
+        correct(this.#file, table, suspects, merge);
+        if (next === null)
+          saveTracked(
+            this.#file,
+            Object.assign(tracked, { hasOwnRows: false, needsResend: false }),
+          );
+      });
+      if (!isDone) return true;
+    }
+    if (keyless > 0)
+      this.#options.warn(
+        `Table ${tracked.object.name} has rows whose primary key is NULL. They are not replicated`,
+      );
+    if (next === null) scans.delete(tracked.slot);
+    else scans.set(tracked.slot, next);
+    return true;
+  }
+
+  /** Resolves rows that violate a constraint, once the file has all that could make them valid. */
+  async resolve(): Promise<boolean> {
+    const file = this.#file;
+    if (
+      !this.isReady ||
+      file.number(`SELECT 1 FROM ${WAITING} LIMIT 1`) === 0 ||
+      this.incomplete.length > 0
+    )
+      return false;
+    if (this.#barrier === null) {
+      const barrier = await Promise.all(this.applied.map((_, shard) => this.#store.catchUp(shard)));
+      await file.write(() => file.exec(`UPDATE ${WAITING} SET is_due = 1`));
+      this.#barrier = barrier;
+    }
+    const behind = this.#barrier.flatMap((index, shard) =>
+      index > (this.applied[shard] ?? 0) ? [shard] : [],
+    );
+    if (behind.length > 0) await this.receive(behind);
+    else if (
+      (await this.replica.merge((merge) => merge.resolve(this.replica.tables))) &&
+      file.number(`SELECT 1 FROM ${WAITING} WHERE is_due LIMIT 1`) === 0
+    )
+      this.#barrier = null;
+    return true;
+  }
+
+  /** False: the schemas have to be compared first. */
+  async #apply(rows: Received['rows'], applied: readonly number[]): Promise<boolean> {
+    const isKnown = (): boolean => rows.every(({ revision }) => revision <= this.#revisions.length);
+    if (!isKnown()) {
+      await this.#readRevisions();
+      if (!isKnown())
+        throw new QuorliteError(
+          'corrupt',
+          'Cannot apply a row: the cluster does not have its schema',
+        );
+    }
+    while (this.isReady) {
+      const isDone = await this.replica.merge((merge) => {
+        const missed = new Set<number>();
+        for (const row of rows) {
+          const table = this.replica.tables.get(row.object);
+          if (table === undefined) missed.add(row.object);
+          else merge.receive(table, row);
+        }
+        if (missed.size > 0) markIncomplete(this.#file, missed);
+        this.#file.set('applied', applied);
+      });
+      if (isDone) {
+        this.counts.received += rows.length;
+        return true;
+      }
+      await this.send();
+    }
+    return false;
+  }
+
+  /** Follows the shards from `applied` on, and copies what they had before. */
+  async #beginCopy(applied: readonly number[]): Promise<void> {
+    await this.#readRevisions();
+    await this.#file.write(() => {
+      const tables = [...latestOf(this.#revisions).values()].filter(
+        ({ kind, sql }) => kind === 'table' && sql !== null,
+      );
+      markIncomplete(
+        this.#file,
+        tables.map(({ object }) => object),
+      );
+      this.#file.set('applied', applied);
+    });
+    this.applied = applied;
+    this.#copying = null;
+  }
+
+  async #readRevisions(): Promise<void> {
+    this.#mayLackRevisions = true;
+    const newer = await this.#store.revisionsAfter(this.#revisions.length);
+    this.#revisions = [...this.#revisions, ...newer];
+  }
+}
+
+function hasCode(error: unknown, code: QuorliteError['code']): boolean {
+  return error instanceof QuorliteError && error.code === code;
+}

@@ -1,0 +1,29 @@
+// The thread of `restore`.
+
+import { workerData } from 'node:worker_threads';
+
+import { hideTriggers } from './file/hide-triggers.ts';
+import { openFile } from './file/install.ts';
+import { quoted } from './file/sql-text.ts';
+import type { Restore } from './restore.ts';
+import { keyColumns } from './schema/columns.ts';
+import { loadTracked, sharedNames } from './schema/tracked.ts';
+
+const { path, dump } = workerData as Restore;
+const file = openFile(path);
+try {
+  file.run('ATTACH ? AS dump', dump);
+  await file.write(() => {
+    // The dump already has what the application's triggers wrote.
+    hideTriggers(file, { shared: sharedNames(file), captures: true });
+    for (const { object, columns } of loadTracked(file)) {
+      if (object.sql === null || keyColumns(columns).length === 0) continue;
+      const table = quoted(object.name);
+      const names = columns.map(({ name }) => quoted(name));
+      file.exec(`DELETE FROM main.${table}; INSERT INTO main.${table} (${names.join()})
+        SELECT ${names.map((name) => `${table}.${name}`).join()} FROM dump.${table}`);
+    }
+  });
+} finally {
+  file[Symbol.dispose]();
+}

@@ -1,0 +1,23 @@
+import { once } from 'node:events';
+import { Worker } from 'node:worker_threads';
+
+import { messageOf, QuorliteError } from '../base/errors.ts';
+import { sourceOrBuilt } from '../base/source-or-built.ts';
+
+/** The application's file, and the SQLite file whose rows it is to have. */
+export interface Restore {
+  readonly path: string;
+  readonly dump: string;
+}
+
+/**
+ * Replaces the rows of the replicated tables in one transaction, which replicates like any other.
+ *
+ * @throws {QuorliteError} `invalid-request`; nothing has changed then
+ */
+export async function restore(workerData: Restore): Promise<void> {
+  const url = new URL(sourceOrBuilt('./restore-worker.ts', import.meta.url), import.meta.url);
+  await once(new Worker(url, { workerData }), 'exit').catch((cause: unknown) => {
+    throw new QuorliteError('invalid-request', `Cannot restore: ${messageOf(cause)}`, { cause });
+  });
+}

@@ -1,0 +1,55 @@
+import { setTimeout as delay } from 'node:timers/promises';
+
+import { QuorliteError } from '../base/errors.ts';
+import { foldName } from '../base/text.ts';
+import type { AppFile } from './file/app-file.ts';
+import { isInstalled, openExisting } from './file/install.ts';
+import type { Keep } from './file/layout.ts';
+import { loadTracked } from './schema/tracked.ts';
+
+/** How long to wait for the sidecar, and how often to look. */
+const WAIT_MS = 10_000;
+const POLL_MS = 20;
+
+/**
+ * Resumes a stopped table or other object. False: no sidecar has done it yet; the request stays in
+ * the file until one does.
+ *
+ * @throws {QuorliteError} `invalid-request` when it is not stopped, or is stopped again
+ */
+export async function resume(path: string, name: string, keep: Keep): Promise<boolean> {
+  const file = openExisting(path);
+  try {
+    const slot = await requestResume(file, name, keep);
+    for (
+      const deadline = performance.now() + WAIT_MS;
+      slot in file.get('resume');
+      await delay(POLL_MS)
+    )
+      if (performance.now() > deadline) return false;
+    const reason = loadTracked(file).find((one) => one.slot === slot)?.stopped ?? null;
+    if (reason !== null) throw refusal(name, reason);
+    return true;
+  } finally {
+    file[Symbol.dispose]();
+  }
+}
+
+/** Leaves the request in the file; gives the slot of the object. */
+export function requestResume(file: AppFile, name: string, keep: Keep): Promise<number> {
+  return file.write(() => {
+    const stopped = isInstalled(file)
+      ? loadTracked(file).filter((one) => one.stopped !== null)
+      : [];
+    const found = stopped.find(({ object }) => foldName(object.name) === foldName(name));
+    const others = stopped.map(({ object }) => object.name).join(', ') || 'nothing';
+    if (found === undefined)
+      throw refusal(name, `it is not stopped. Stopped in this file: ${others}`);
+    file.set('resume', { ...file.get('resume'), [found.slot]: keep });
+    return found.slot;
+  });
+}
+
+function refusal(name: string, reason: string): QuorliteError {
+  return new QuorliteError('invalid-request', `Cannot resume ${name}: ${reason}`);
+}

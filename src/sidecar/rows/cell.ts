@@ -1,0 +1,90 @@
+import {
+  ByteReader,
+  ByteWriter,
+  fromHex,
+  LOOP_BYTES_MAX,
+  SMALL_END,
+  toHex,
+} from '../../base/bytes.ts';
+import type { Value } from '../../command/command.ts';
+import { TAG } from '../../result/typed-layout.ts';
+
+/**
+ * A value in the application's file. A string stands for a TEXT by its bytes, in upper-case
+ * hexadecimal: node:sqlite would change a text that is not valid UTF-8.
+ */
+export type Cell = Value;
+
+/** SQL that gives the value of `expression` as a cell. */
+export function cellColumn(expression: string): string {
+  return `iif(typeof(${expression}) = 'text', hex(${expression}), ${expression})`;
+}
+
+/** SQL for the value of a cell that is bound to parameter `at`, counted from 0. */
+export function cellParameter(at: number): string {
+  const name = `?${at + 1}`;
+  return `iif(typeof(${name}) = 'text', CAST(unhex(${name}) AS TEXT), ${name})`;
+}
+
+/** Writes a cell as a value of result/typed-layout.ts. */
+export function writeCell(writer: ByteWriter, cell: Cell): ByteWriter {
+  if (cell === null) return writer.u8(TAG.null);
+  switch (typeof cell) {
+    case 'bigint': {
+      const near = Number(cell);
+      if (Math.abs(near) < SMALL_END) return writer.u8(TAG.small).small(near);
+      return writer.u8(TAG.int64).i64(cell);
+    }
+    case 'number':
+      return writer.u8(TAG.real).f64(cell);
+    case 'string':
+      writer.u8(TAG.text).varint(cell.length / 2);
+      if (cell.length > 2 * LOOP_BYTES_MAX) return writer.raw(Buffer.from(cell, 'hex'));
+      for (let at = 0; at < cell.length; at += 2)
+        writer.u8(16 * digit(cell, at) + digit(cell, at + 1));
+      return writer;
+    default:
+      return writer.u8(TAG.blob).blob(cell);
+  }
+}
+
+/** Reads what `writeCell` wrote. A blob is a view of the reader's bytes. */
+export function readCell(reader: ByteReader): Cell {
+  switch (reader.u8()) {
+    case TAG.null:
+      return null;
+    case TAG.small:
+      return BigInt(reader.small());
+    case TAG.int64:
+      return reader.i64();
+    case TAG.real:
+      return reader.f64();
+    case TAG.text:
+      return Buffer.from(reader.blob()).toString('hex').toUpperCase();
+    case TAG.blob:
+      return reader.blob();
+    default:
+      reader.fail();
+      return null;
+  }
+}
+
+/** The value that a cell stands for. Invalid UTF-8 becomes replacement characters. */
+export function valueOf(cell: Cell): Value {
+  return typeof cell === 'string' ? Buffer.from(cell, 'hex').toString() : cell;
+}
+
+/** An encoded cell in hexadecimal. */
+export function cellToHex(cell: Cell): string {
+  return toHex(writeCell(new ByteWriter(), cell).view());
+}
+
+/** The reverse of `cellToHex`. */
+export function cellFromHex(hex: string): Cell {
+  return readCell(new ByteReader(fromHex(hex)));
+}
+
+function digit(hex: string, at: number): number {
+  const code = hex.charCodeAt(at);
+  return (code & 15) + 9 * (code >> 6);
+}

@@ -1,0 +1,79 @@
+import { ByteReader, ByteWriter } from '../../base/bytes.ts';
+import { foldName } from '../../base/text.ts';
+import { keyColumns } from '../schema/columns.ts';
+import type { SharedColumn } from '../schema/revision.ts';
+import { type Cell, cellFromHex, readCell, writeCell } from './cell.ts';
+import { type Key, malformedRow } from './row.ts';
+
+const writer = new ByteWriter(4096);
+
+/**
+ * Converts rows of one revision of a table. An encoded row is a list of pairs: a varint id of a
+ * column, and a cell. A column with its `absent` value is left out. So adding or renaming a column
+ * changes no encoded row, and rows of any revision can be decoded.
+ */
+export class RowCodec {
+  /** What each column has when a row does not name it. */
+  readonly absent: readonly Cell[];
+  readonly #columns: readonly SharedColumn[];
+  readonly #places: ReadonlyMap<number, number>;
+  readonly #keyPlaces: readonly number[];
+
+  constructor(columns: readonly SharedColumn[]) {
+    this.absent = columns.map(({ absent }) => cellFromHex(absent));
+    this.#columns = columns;
+    this.#places = new Map(columns.map(({ id }, at) => [id, at]));
+    this.#keyPlaces = keyColumns(columns).map((column) => columns.indexOf(column));
+  }
+
+  /** `cells` has one for each column; further ones are ignored. */
+  encode(cells: readonly Cell[]): Uint8Array {
+    writer.reset();
+    this.#columns.forEach(({ id }, at) => {
+      const cell = cells[at] ?? null;
+      if (!Object.is(cell, this.absent[at])) writeCell(writer.varint(id), cell);
+    });
+    return Buffer.from(writer.view());
+  }
+
+  /** @throws {QuorliteError} `corrupt` */
+  decode(data: Uint8Array): Cell[] {
+    const reader = new ByteReader(data);
+    const cells = [...this.absent];
+    while (reader.left > 0) {
+      const at = this.#places.get(reader.varint());
+      const cell = readCell(reader);
+      if (reader.failed) throw malformedRow();
+      if (at !== undefined) cells[at] = cell;
+    }
+    return cells;
+  }
+
+  /** Equal for all rows whose primary keys SQLite takes for equal; null: a part of it is NULL. */
+  keyOf(cells: readonly Cell[]): Key | null {
+    writer.reset();
+    for (const at of this.#keyPlaces) {
+      const cell = canonical(cells[at] ?? null, this.#columns[at]?.collation);
+      if (cell === null) return null;
+      if (typeof cell === 'bigint' && this.#keyPlaces.length === 1) return cell;
+      writeCell(writer, cell);
+    }
+    return Buffer.from(writer.view());
+  }
+
+  /** Values that find the row with this key, in the order of the primary key. */
+  cellsOf(key: Key): readonly Cell[] {
+    if (typeof key === 'bigint') return [key];
+    const reader = new ByteReader(key);
+    return this.#keyPlaces.map(() => readCell(reader));
+  }
+}
+
+function canonical(cell: Cell, collation: string | undefined): Cell {
+  if (typeof cell === 'number')
+    return Number.isInteger(cell) && cell >= -(2 ** 63) && cell < 2 ** 63 ? BigInt(cell) : cell;
+  if (typeof cell !== 'string' || collation === 'BINARY') return cell;
+  const text = Buffer.from(cell, 'hex').toString('latin1');
+  const same = collation === 'NOCASE' ? foldName(text) : text.replace(/(?<! ) +$/, '');
+  return Buffer.from(same, 'latin1').toString('hex').toUpperCase();
+}

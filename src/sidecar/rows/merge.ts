@@ -1,0 +1,181 @@
+import { ByteWriter, equalBytes } from '../../base/bytes.ts';
+import { messageOf } from '../../base/errors.ts';
+import { type AppFile, isRefusal } from '../file/app-file.ts';
+import { VERSIONS, WAITING } from '../file/layout.ts';
+import type { Revision } from '../schema/revision.ts';
+import { markIncomplete } from '../schema/tracked.ts';
+import type { Cell } from './cell.ts';
+import type { Logged } from './change-log.ts';
+import { type Key, readRows, type Row, sizeOf, writeRow } from './row.ts';
+import type { Table } from './table.ts';
+import { compareVersions, nextTime, UNKNOWN_TIME, type Version } from './version.ts';
+
+/** A row has to fit in one request to the cluster. */
+const ROW_MIB_MAX = 15;
+
+/** In one transaction; each takes several statements. */
+const RESOLVED_ROWS_MAX = 500;
+
+const NO_VERSION: Version = { time: 0n, hash: 0 };
+
+/** Gives rows their versions, and keeps the winners, within one write transaction of the file. */
+export class Merge {
+  /** The latest time that this file has seen. */
+  clock: bigint;
+  /** New versions, for the outbox. */
+  readonly outgoing: Row[] = [];
+  readonly #file: AppFile;
+  readonly #revisions: readonly Revision[];
+  readonly #refused: (readonly [Table, Row])[] = [];
+
+  constructor(file: AppFile, revisions: readonly Revision[]) {
+    this.clock = BigInt(file.get('clock'));
+    this.#file = file;
+    this.#revisions = revisions;
+  }
+
+  /** A write of the application. */
+  written({ table, cells, isDeleted, createdMs }: Logged): void {
+    const key = table.codec.keyOf(cells);
+    if (key !== null)
+      this.publish(
+        table,
+        table.rowOf(key, isDeleted ? null : cells, nextTime(this.clock, createdMs)),
+      );
+    else if (!isDeleted) table.report(cells, 'not replicated: its primary key is NULL');
+  }
+
+  /** Stores the version of a row that the file has, and sends the row. */
+  publish(table: Table, row: Row): void {
+    table.advance(row);
+    if (row.time > this.clock) this.clock = row.time;
+    if (row.data === null || sizeOf(row) <= ROW_MIB_MAX * 2 ** 20) this.outgoing.push(row);
+    else {
+      const { columns } = table.revision;
+      const key = table.codec
+        .decode(row.data)
+        .map((cell, at) => (columns[at]?.keyPlace === 0 ? null : cell));
+      table.report(key, `not replicated: it is larger than ${ROW_MIB_MAX} MiB`);
+    }
+  }
+
+  /** A row from the cluster. `finish` must follow the last one. */
+  receive(table: Table, row: Row): void {
+    const own = table.tracked.hasOwnRows || row.time === UNKNOWN_TIME ? ownRow(table, row) : null;
+    if (!table.advance(row)) return;
+    if (row.time > this.clock) this.clock = row.time;
+    if (own !== null) table.report(own, 'replaced: the cluster has another row with this key');
+    const complete = this.#completed(table, row);
+    if (store(table, complete)) return;
+    // Its old values may be what another row needs.
+    table.delete(row.key);
+    this.#refused.push([table, complete]);
+  }
+
+  /** Tries refused rows again. Those that still violate a constraint wait for `resolve`. */
+  finish(): void {
+    for (const [table, row] of this.#refused) {
+      if (!isCurrent(table, row) || store(table, row)) continue;
+      const sql = `REPLACE INTO ${WAITING} VALUES (?, ?, 0, ?)`;
+      this.#file.run(sql, table.tracked.slot, row.key, writeRow(new ByteWriter(), row).view());
+    }
+  }
+
+  /** Decides about a batch of the rows that have waited until the file caught up. */
+  resolve(tables: ReadonlyMap<number, Table>): void {
+    const file = this.#file;
+    const sql = `DELETE FROM ${WAITING} WHERE rowid IN
+      (SELECT rowid FROM ${WAITING} WHERE is_due LIMIT ${RESOLVED_ROWS_MAX}) RETURNING slot, row`;
+    for (const [slot, bytes] of file.all<[bigint, Uint8Array]>(sql)) {
+      for (const row of readRows(bytes)) {
+        const table = tables.get(row.object);
+        if (table !== undefined) this.#resolve(table, row);
+        else {
+          // The table is stopped. The row comes again when it is resumed.
+          file.run(
+            `DELETE FROM ${VERSIONS} WHERE slot = ? AND key = ? AND time = ?`,
+            slot,
+            row.key,
+            row.time,
+          );
+          markIncomplete(file, [row.object]);
+        }
+      }
+    }
+  }
+
+  /** Of two rows with the same unique value the newer one stays. All nodes decide alike. */
+  #resolve(table: Table, row: Row): void {
+    if (row.data === null || !isCurrent(table, row)) return;
+    const cells = table.codec.decode(row.data);
+    try {
+      for (;;) {
+        const other = table.insertOrFind(cells);
+        if (table.read(row.key) !== null) return;
+        const key = table.codec.keyOf(other);
+        const version = (key === null ? null : table.version(key)) ?? NO_VERSION;
+        if (key === null || compareVersions(version, row) > 0) break;
+        this.#remove(table, { ...version, key }, other);
+      }
+      this.#remove(table, row, cells);
+    } catch (error) {
+      if (!isRefusal(error)) throw error;
+      // Not deleted elsewhere: the node that changed the schema may still complete the row.
+      const sql = `UPDATE ${VERSIONS} SET deleted = 1 WHERE slot = ? AND key = ?`;
+      this.#file.run(sql, table.tracked.slot, row.key);
+      table.report(cells, `refused: ${messageOf(error)}`);
+    }
+  }
+
+  /** The deletion beats only this version of the row, so a later write brings the row back. */
+  #remove(
+    table: Table,
+    { key, time, hash }: Version & { readonly key: Key },
+    cells: readonly Cell[],
+  ): void {
+    table.delete(key);
+    table.report(cells, 'deleted: a newer row has the same unique value');
+    this.publish(table, { ...table.rowOf(key, null, time), hash: hash + 1 });
+  }
+
+  /** A row whose writer did not know some columns yet keeps the values that they have here. */
+  #completed(table: Table, row: Row): Row {
+    const { revision, codec } = table;
+    if (row.data === null || row.revision >= revision.number) return row;
+    const local = table.read(row.key);
+    if (local === null) return row;
+    const known = new Set(this.#revisions[row.revision - 1]?.columns.map(({ id }) => id));
+    const given = codec.decode(row.data);
+    const cells = revision.columns.map(({ id }, at) => (known.has(id) ? given : local)[at] ?? null);
+    if (equalBytes(codec.encode(cells), codec.encode(given))) return row;
+    const corrected = table.rowOf(row.key, cells, row.time + 1n);
+    this.publish(table, corrected);
+    return corrected;
+  }
+}
+
+/** False: the row violates a constraint. */
+function store(table: Table, { key, data }: Row): boolean {
+  try {
+    if (data === null) table.delete(key);
+    else table.put(table.codec.decode(data));
+    return true;
+  } catch (error) {
+    if (!isRefusal(error)) throw error;
+    return false;
+  }
+}
+
+function isCurrent(table: Table, row: Row): boolean {
+  return compareVersions(table.version(row.key) ?? NO_VERSION, row) === 0;
+}
+
+/** The row that the file had before it was replicated, if `row` differs and did not follow it. */
+function ownRow(table: Table, { key, time, data }: Row): readonly Cell[] | null {
+  const cells = table.read(key);
+  if (cells === null || (time !== UNKNOWN_TIME && table.version(key) !== null)) return null;
+  const { codec } = table;
+  return data !== null && equalBytes(codec.encode(cells), codec.encode(codec.decode(data)))
+    ? null
+    : cells;
+}

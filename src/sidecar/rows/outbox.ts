@@ -1,0 +1,104 @@
+import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
+
+import { ByteWriter } from '../../base/bytes.ts';
+import type { AppFile } from '../file/app-file.ts';
+import { OUTBOX } from '../file/layout.ts';
+import { readRows, type Row, writeRow } from './row.ts';
+
+/** Rows and bytes that are handled at a time: they take some tens of milliseconds. */
+export const BATCH = { rows: 5000, bytes: 2_097_152 } as const;
+
+/** A transaction with more bytes is sent in parts: nodes hold all of it in memory. */
+const TRANSACTION_BYTES_MAX = 67_108_864;
+
+/** Smaller batches are not worth compressing. */
+const COMPRESSED_BYTES_MIN = 2048;
+const ZSTD = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
+
+/** Rows in the order in which they were written. */
+export interface Batch {
+  readonly rows: readonly Row[];
+  /** Marks the batches of one sidecar, which need not apply them when they come back. */
+  readonly sender: number;
+  /** When the first row was written, in milliseconds since 1970. */
+  readonly createdMs: number;
+  /** No transaction of the application continues in the next batch. */
+  readonly isEnd: boolean;
+}
+
+/** Batches that the cluster commits together. */
+export interface Unit {
+  readonly ids: readonly number[];
+  readonly sender: number;
+  readonly count: number;
+  /** It ends at a limit, maybe within a transaction. */
+  readonly isCut: boolean;
+}
+
+/** What the cluster has not acknowledged. After a crash some batches may be sent again. */
+export class Outbox {
+  readonly #file: AppFile;
+  #acknowledged = 0;
+
+  constructor(file: AppFile) {
+    this.#file = file;
+  }
+
+  /** How many rows wait, and when the oldest was written; 0 when there is none. */
+  get backlog(): { readonly rows: number; readonly sinceMs: number } {
+    const sql = `SELECT total(count), min(created_at) FROM ${OUTBOX} WHERE id > ?`;
+    const [[rows, since] = []] = this.#file.all<unknown[]>(sql, this.#acknowledged);
+    return { rows: Number(rows), sinceMs: Number(since) };
+  }
+
+  /** Needs the write lock. */
+  add({ rows, sender, createdMs, isEnd }: Batch): void {
+    const bytes = rows.reduce((writer, row) => writeRow(writer, row), new ByteWriter()).view();
+    const packed = bytes.length < COMPRESSED_BYTES_MIN ? bytes : zstdCompressSync(bytes, ZSTD);
+    const stored = packed.length < bytes.length ? packed : bytes;
+    const id = Math.max(this.#acknowledged, this.#file.number(`SELECT max(id) FROM ${OUTBOX}`)) + 1;
+    const sql = `INSERT INTO ${OUTBOX} VALUES (?, ?, ?, ?, ?, ?, ?)`;
+    this.#file.run(sql, id, sender, createdMs, rows.length, bytes.length, Number(isEnd), stored);
+  }
+
+  /** No transaction continues after the last batch. Needs the write lock. */
+  end(): void {
+    this.#file.run(`UPDATE ${OUTBOX} SET is_end = 1 WHERE id = (SELECT max(id) FROM ${OUTBOX})`);
+  }
+
+  /** Whole transactions of about one batch, or a single larger one; null: none is complete. */
+  next(rowsMax: number): Unit | null {
+    const sql = `SELECT id, sender, count, size, is_end FROM ${OUTBOX} WHERE id > ?`;
+    const ids: number[] = [];
+    let [count, bytes, first] = [0, 0, 0];
+    let whole: (Omit<Unit, 'ids'> & { readonly length: number }) | null = null;
+    for (const batch of this.#file.prepare(sql).iterate(this.#acknowledged)) {
+      const [id = 0, sender = 0, rows = 0, size = 0, isEnd] = Object.values(batch).map(Number);
+      count += rows;
+      bytes += size;
+      if (whole !== null && (count > Math.min(BATCH.rows, rowsMax) || bytes > BATCH.bytes)) break;
+      if (ids.push(id) === 1) first = sender;
+      const isCut = isEnd === 0 && (count >= rowsMax || bytes >= TRANSACTION_BYTES_MAX);
+      if (isEnd === 1 || isCut) whole = { length: ids.length, sender: first, count, isCut };
+    }
+    return whole === null ? null : { ...whole, ids: ids.slice(0, whole.length) };
+  }
+
+  /** The rows of a unit; batches are read as they are needed. */
+  *rowsOf({ ids }: Unit): Generator<Row> {
+    const sql = `SELECT size, rows FROM ${OUTBOX} WHERE id = ?`;
+    for (const id of ids)
+      for (const [size, bytes] of this.#file.all<[bigint, Uint8Array]>(sql, id))
+        yield* readRows(bytes.length < size ? zstdDecompressSync(bytes) : bytes);
+  }
+
+  /** The cluster has committed a unit. */
+  acknowledge({ ids }: Unit): void {
+    this.#acknowledged = ids.at(-1) ?? this.#acknowledged;
+  }
+
+  /** Deletes what is acknowledged. Needs the write lock. */
+  trim(): void {
+    this.#file.run(`DELETE FROM ${OUTBOX} WHERE id <= ?`, this.#acknowledged);
+  }
+}

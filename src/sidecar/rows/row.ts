@@ -1,0 +1,51 @@
+import { ByteReader, type ByteWriter } from '../../base/bytes.ts';
+import { QuorliteError } from '../../base/errors.ts';
+import { readCell, writeCell } from './cell.ts';
+import type { Version } from './version.ts';
+
+/** A primary key: a single integer as it is, any other one as encoded cells. */
+export type Key = bigint | Uint8Array;
+
+/** One version of one row, as it travels between files. */
+export interface Row extends Version {
+  /** The id of its table, and the revision of the table in which it was written. */
+  readonly object: number;
+  readonly revision: number;
+  readonly key: Key;
+  /** From `RowCodec.encode`; null: it is deleted. */
+  readonly data: Uint8Array | null;
+}
+
+/** varint object, varint revision, cell key, i64 time, u53 hash, cell data. */
+export function writeRow(writer: ByteWriter, row: Row): ByteWriter {
+  writeCell(writer.varint(row.object).varint(row.revision), row.key);
+  return writeCell(writer.i64(row.time).u53(row.hash), row.data);
+}
+
+/** Reads rows that `writeRow` wrote. @throws {QuorliteError} `corrupt` */
+export function readRows(bytes: Uint8Array): Row[] {
+  const reader = new ByteReader(bytes);
+  const rows: Row[] = [];
+  while (reader.left > 0) {
+    rows.push({
+      object: reader.varint(),
+      revision: reader.varint(),
+      key: readCell(reader) as Key,
+      time: reader.i64(),
+      hash: reader.u53(),
+      data: readCell(reader) as Uint8Array | null,
+    });
+    if (reader.failed) throw malformedRow();
+  }
+  return rows;
+}
+
+/** The error for bytes that no sidecar has written. */
+export function malformedRow(): QuorliteError {
+  return new QuorliteError('corrupt', 'Cannot read a replicated row: it is malformed');
+}
+
+/** About how many bytes a row takes. */
+export function sizeOf({ key, data }: Row): number {
+  return 32 + (typeof key === 'bigint' ? 0 : key.length) + (data?.length ?? 0);
+}

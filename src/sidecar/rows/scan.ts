@@ -1,0 +1,85 @@
+// Finds changes that no trigger has logged, by comparing rows with the hashes of their versions:
+// rows from before the sidecar, and rows that a migration wrote.
+
+import type { AppFile } from '../file/app-file.ts';
+import { VERSIONS, WAITING } from '../file/layout.ts';
+import type { Cell } from './cell.ts';
+import type { Merge } from './merge.ts';
+import { BATCH } from './outbox.ts';
+import { type Key, type Row, sizeOf } from './row.ts';
+import type { Table } from './table.ts';
+import { UNKNOWN_TIME } from './version.ts';
+
+/** How far a scan is. Deleted rows come first, because others may have their unique values now. */
+export interface ScanPosition {
+  readonly phase: 'deleted' | 'present';
+  readonly after: Key | null;
+}
+
+/** Where a scan begins. */
+export const SCAN_START: ScanPosition = { phase: 'deleted', after: null };
+
+/** A part of a scan. */
+export interface Scanned {
+  /** Rows that may have to be sent; `correct` decides. */
+  readonly suspects: readonly Key[];
+  /** Rows whose primary key is NULL. */
+  readonly keyless: number;
+  /** Null: the scan is complete. */
+  readonly next: ScanPosition | null;
+}
+
+/** Reads the next batch of a table. It needs no lock. */
+export function scan(file: AppFile, table: Table, { phase, after }: ScanPosition): Scanned {
+  const { slot, needsResend } = table.tracked;
+  if (phase === 'deleted') {
+    const sql = `SELECT key FROM ${VERSIONS} WHERE slot = ? AND key > ? AND deleted <= ?
+      ORDER BY key LIMIT ${BATCH.rows}`;
+    const keys = file.all<[Key]>(sql, slot, after ?? -Infinity, Number(needsResend)).flat();
+    const last = keys[BATCH.rows - 1] ?? null;
+    const suspects = keys.filter((key) => table.read(key) === null);
+    return {
+      suspects,
+      keyless: 0,
+      next: { phase: last === null ? 'present' : phase, after: last },
+    };
+  }
+  const suspects: Key[] = [];
+  let [count, bytes, keyless] = [0, 0, 0];
+  for (const cells of table.rowsAfter(after)) {
+    const key = table.codec.keyOf(cells);
+    if (key === null) {
+      keyless++;
+      continue;
+    }
+    const row = table.rowOf(key, cells, UNKNOWN_TIME);
+    if (timeToSend(table, row) !== null) suspects.push(key);
+    bytes += sizeOf(row);
+    if (++count === BATCH.rows || bytes >= BATCH.bytes)
+      return { suspects, keyless, next: { phase, after: key } };
+  }
+  return { suspects, keyless, next: null };
+}
+
+/** Sends those of `keys` whose rows still differ from their versions. The change log is empty. */
+export function correct(file: AppFile, table: Table, keys: readonly Key[], merge: Merge): void {
+  const isWaiting = `SELECT 1 FROM ${WAITING} WHERE slot = ? AND key = ?`;
+  for (const key of keys) {
+    const cells: readonly Cell[] | null = table.read(key);
+    if (cells === null && file.number(isWaiting, table.tracked.slot, key) === 1) continue;
+    const row = table.rowOf(key, cells, UNKNOWN_TIME);
+    const time = timeToSend(table, row);
+    if (time !== null) merge.publish(table, { ...row, time });
+  }
+}
+
+/** Null: the cluster has the row as it is. */
+function timeToSend(table: Table, { key, hash, data }: Row): bigint | null {
+  const { needsResend, scanFrom } = table.tracked;
+  const version = table.version(key);
+  if (version === null) return data === null ? null : UNKNOWN_TIME;
+  const isSameKind = version.isDeleted === (data === null);
+  if (isSameKind && version.hash === hash) return needsResend ? version.time : null;
+  if (isSameKind && !needsResend && (data === null || version.revision < scanFrom)) return null;
+  return version.time + 1n;
+}

@@ -1,0 +1,139 @@
+import { valueJson } from '../../changes/json.ts';
+import type { AppFile } from '../file/app-file.ts';
+import { CONFLICTS, LOG, VERSIONS } from '../file/layout.ts';
+import { quoted } from '../file/sql-text.ts';
+import { hasRowidKey, keyColumns } from '../schema/columns.ts';
+import type { Revision } from '../schema/revision.ts';
+import type { Tracked } from '../schema/tracked.ts';
+import { CREATED_AT, matchesKey } from '../schema/triggers.ts';
+import { type Cell, cellColumn, cellParameter, valueOf } from './cell.ts';
+import { RowCodec } from './codec.ts';
+import type { Key, Row } from './row.ts';
+import { hashOf, IS_NEWER, type Version } from './version.ts';
+
+/** The version that a file has of a row. */
+export interface StoredVersion extends Version {
+  readonly revision: number;
+  readonly isDeleted: boolean;
+}
+
+const SELECT_VERSION = `SELECT time, hash, revision, deleted FROM ${VERSIONS}
+  WHERE slot = ? AND key = ?`;
+
+const UPSERT_VERSION = `INSERT INTO ${VERSIONS} VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT DO UPDATE SET
+  time = excluded.time, hash = excluded.hash, revision = excluded.revision,
+  deleted = excluded.deleted WHERE ${IS_NEWER}`;
+
+/** Reads and writes the rows of one replicated table, and their versions. */
+export class Table {
+  readonly tracked: Tracked;
+  readonly revision: Revision;
+  readonly codec: RowCodec;
+  readonly #file: AppFile;
+  readonly #sql: ReturnType<typeof statementsOf>;
+
+  constructor(file: AppFile, tracked: Tracked, revision: Revision) {
+    this.tracked = tracked;
+    this.revision = revision;
+    this.codec = new RowCodec(revision.columns);
+    this.#file = file;
+    this.#sql = statementsOf(file, revision);
+  }
+
+  /** Throws when the table needs a function or a collation that only the application has. */
+  check(): void {
+    for (const sql of Object.values(this.#sql)) this.#file.prepare(sql);
+  }
+
+  /** A version of a row; `cells` are null when it is deleted. */
+  rowOf(key: Key, cells: readonly Cell[] | null, time: bigint): Row {
+    const { object, number: revision } = this.revision;
+    const data = cells === null ? null : this.codec.encode(cells);
+    return { object, revision, key, time, hash: data === null ? 0 : hashOf(data), data };
+  }
+
+  /** Entries of the change log: the cells of a row, then id, whether it was deleted, and time. */
+  logged({ after, through }: { readonly after: number; readonly through: number }): Cell[][] {
+    return this.#file.all(this.#sql.logged, this.tracked.slot, after, through);
+  }
+
+  read(key: Key): Cell[] | null {
+    return this.#file.all<Cell[]>(this.#sql.read, ...this.codec.cellsOf(key))[0] ?? null;
+  }
+
+  /** The rows after a key, or from the first one on, in the order of the primary key. */
+  rowsAfter(key: Key | null): Iterable<Cell[]> {
+    const statement = this.#file.prepare(key === null ? this.#sql.all : this.#sql.after);
+    return statement.iterate(...(key === null ? [] : this.codec.cellsOf(key))) as Iterable<never>;
+  }
+
+  /** Inserts or updates a row. Throws when it violates a constraint. */
+  put(cells: readonly Cell[]): void {
+    this.#file.prepare(this.#sql.put).run(...cells);
+  }
+
+  /** Inserts a row and gives it back, or gives another row that has one of its unique values. */
+  insertOrFind(cells: readonly Cell[]): readonly Cell[] {
+    return this.#file.all<Cell[]>(this.#sql.insertOrFind, ...cells)[0] ?? cells;
+  }
+
+  delete(key: Key): void {
+    this.#file.run(this.#sql.delete, ...this.codec.cellsOf(key));
+  }
+
+  version(key: Key): StoredVersion | null {
+    const [row] = this.#file.all<bigint[]>(SELECT_VERSION, this.tracked.slot, key);
+    if (row === undefined) return null;
+    const [time = 0n, hash, revision, deleted] = row;
+    return { time, hash: Number(hash), revision: Number(revision), isDeleted: deleted === 1n };
+  }
+
+  /** Stores the version of `row` if it wins over the stored one; says whether it does. */
+  advance({ key, time, hash, revision, data }: Row): boolean {
+    const upsert = this.#file.prepare(UPSERT_VERSION);
+    return (
+      upsert.run(this.tracked.slot, key, time, hash, revision, Number(data === null)).changes > 0
+    );
+  }
+
+  /** Keeps a row in the table of conflicts, as JSON. */
+  report(cells: readonly Cell[], reason: string): void {
+    const fields = this.revision.columns.map(
+      ({ name }, at) =>
+        `${JSON.stringify(name)}:${valueJson(valueOf(cells[at] ?? null), 'object')}`,
+    );
+    const sql = `INSERT INTO ${CONFLICTS} VALUES (NULL, ?, ?, ?, ?)`;
+    this.#file.run(sql, Date.now(), this.revision.name, reason, `{${fields.join()}}`);
+  }
+}
+
+function statementsOf(file: AppFile, { name, columns, sql }: Revision) {
+  const table = quoted(name);
+  const key = keyColumns(columns);
+  const names = columns.map((column) => quoted(column.name));
+  const cells = names.map(cellColumn).join();
+  const isRow = matchesKey(key, (_, at) => cellParameter(at));
+  const order = key.map((one) => `${quoted(one.name)} COLLATE ${quoted(one.collation)}`).join();
+  const keyNames = key.map((one) => quoted(one.name));
+  const bound = key.map((one, at) => `${cellParameter(at)} COLLATE ${quoted(one.collation)}`);
+  // OR ABORT also overrides the statements of triggers, so it is used only where it is needed.
+  const policy = /\bconflict\b/i.test(sql ?? '') ? 'OR ABORT' : '';
+  const insert = `INSERT ${policy} INTO ${table} AS target (${names.join()})
+    VALUES (${names.map((_, at) => cellParameter(at)).join()})`;
+  // Other keys are assigned too: 'a' may become 'A' where case does not count.
+  const isRowid = names.length > 1 && hasRowidKey(file, name);
+  const assigned = names.filter((one) => !isRowid || one !== keyNames[0]);
+  return {
+    logged: `SELECT ${names.map((_, at) => cellColumn(`val_${at + 1}`)).join()}, CAST(id AS REAL),
+      type = 'delete', ${CREATED_AT} FROM ${LOG} WHERE slot = ? AND id > ? AND id <= ?`,
+    read: `SELECT ${cells} FROM ${table} WHERE ${isRow}`,
+    all: `SELECT ${cells} FROM ${table} ORDER BY ${order}`,
+    after: `SELECT ${cells} FROM ${table} WHERE (${keyNames.join()}) > (${bound.join()})
+      ORDER BY ${order}`,
+    put: `${insert} ON CONFLICT (${keyNames.join()})
+      DO UPDATE SET ${assigned.map((one) => `${one} = excluded.${one}`).join()}`,
+    insertOrFind: `${insert} ON CONFLICT DO UPDATE SET ${assigned[0]} = ${assigned[0]}
+      RETURNING ${cells}`,
+    delete: `DELETE FROM ${table} WHERE ${isRow}`,
+  };
+}

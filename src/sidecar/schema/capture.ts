@@ -1,0 +1,119 @@
+import { hash } from 'node:crypto';
+
+import { foldName } from '../../base/text.ts';
+import type { AppFile } from '../file/app-file.ts';
+import { LOG, PREFIX } from '../file/layout.ts';
+import { quoted } from '../file/sql-text.ts';
+import { keyColumns, readColumns } from './columns.ts';
+import { idOf, isIncluded, readObjects, type SchemaObject, type TablePatterns } from './objects.ts';
+import { forget, loadTracked, saveTracked, track, type Tracked } from './tracked.ts';
+import { captureSql, dropCapture, matchesKey, presentNames } from './triggers.ts';
+
+/**
+ * Brings the tracked objects, the triggers and the change log up to date with the schema of the
+ * file. It needs the write lock, but no cluster. Gives the slots of tables that got new triggers:
+ * the old ones may have missed changes.
+ */
+export function followSchema(file: AppFile, patterns: TablePatterns): readonly number[] {
+  for (const one of loadTracked(file).filter(({ object }) => !isIncluded(object, patterns))) {
+    if (one.capture !== '') dropCapture(file, one.object.name);
+    forget(file, one);
+  }
+  const objects = readObjects(file).filter((object) => isIncluded(object, patterns));
+  const pairs = pairUp(file, objects);
+  const changed = pairs
+    .filter(([one, now]) => now.kind === 'table' && one.capture !== digestOf(file, now))
+    .map(([one]) => ({ one, names: presentNames(file, one.object.name)?.columns ?? [] }));
+  // All are dropped first, because tables may have swapped their names.
+  for (const { one } of changed) if (one.capture !== '') dropCapture(file, one.object.name);
+  for (const [one, now] of pairs) one.object = now;
+  for (const { one, names } of changed) {
+    if (one.object.sql !== null) capture(file, one, names);
+    one.capture = digestOf(file, one.object);
+  }
+  for (const [one] of pairs) saveTracked(file, one);
+  return changed.map(({ one }) => one.slot);
+}
+
+/** Each tracked object with what it is now. New objects are tracked from here on. */
+function pairUp(file: AppFile, objects: readonly SchemaObject[]): [Tracked, SchemaObject][] {
+  const isAwaited = (one: Tracked): boolean => one.object.sql === null && one.revision === 0;
+  const all = loadTracked(file);
+  const renamed = new Map<Tracked, string>();
+  for (const one of all.filter(({ capture }) => capture !== '')) {
+    const name = presentNames(file, one.object.name)?.table ?? one.object.name;
+    const id = idOf({ kind: 'table', name });
+    if (id !== idOf(one.object)) renamed.set(one, id);
+  }
+  const free = new Map(objects.map((object) => [idOf(object), object]));
+  // Renamed tables come second: a table that takes the name of a dropped one is its new version.
+  const rank = (one: Tracked): number => (isAwaited(one) ? 2 : Number(renamed.has(one)));
+  const pairs = all
+    .sort((a, b) => rank(a) - rank(b))
+    .map((one): [Tracked, SchemaObject] => {
+      const id = [renamed.get(one) ?? '', idOf(one.object)].find((each) => free.has(each)) ?? '';
+      const now = free.get(id) ?? { ...one.object, sql: null };
+      free.delete(id);
+      return [one, now];
+    });
+  for (const object of free.values()) pairs.push([track(file, object), object]);
+  return pairs;
+}
+
+/**
+ * Changes when a table needs new triggers. That includes a new trigger of the application: the
+ * newest trigger fires first, and ours must log a row before another one can change it again.
+ */
+function digestOf(file: AppFile, { name, sql }: SchemaObject): string {
+  if (sql === null) return '';
+  const select = `SELECT sql FROM sqlite_schema WHERE tbl_name = ? COLLATE NOCASE
+    AND sql NOT LIKE 'CREATE INDEX%' ORDER BY type, iif(type = 'trigger', rowid, name)`;
+  return hash('sha256', JSON.stringify(file.all(select, name)), 'base64');
+}
+
+/** `names`: what the old columns are called now. */
+function capture(file: AppFile, one: Tracked, names: readonly string[]): void {
+  const { slot, columns: old } = one;
+  const { name } = one.object;
+  const before = old.map((column) => foldName(column.name));
+  const columns = readColumns(file, name);
+  const sources = columns.map((column) => {
+    const wanted = foldName(column.name);
+    const moved = names.findIndex((now, at) => now === wanted && before[at] !== wanted);
+    return moved >= 0 ? moved : before.findIndex((was, at) => (names[at] ?? was) === wanted);
+  });
+  one.columns = columns.map((column, at) => {
+    const { id = 0, proposedAs = null } = old[sources[at] ?? -1] ?? {};
+    return { ...column, id, proposedAs };
+  });
+  const isSameKey =
+    keyColumns(old).length === keyColumns(columns).length &&
+    columns.every(({ keyPlace }, at) => keyPlace === (old[sources[at] ?? -1]?.keyPlace ?? 0));
+  if (!isSameKey) file.run(`DELETE FROM ${LOG} WHERE slot = ?`, slot);
+  // SQLite refuses when the table needs a collation or function that only the application has.
+  const refusal = file.attempt(() => {
+    if (keyColumns(columns).length === 0) return;
+    widenLog(file, columns.length);
+    if (isSameKey && sources.some((source, at) => source !== at)) rewriteLog(file, one, sources);
+    one.hasOwnRows ||= !isSameKey && file.number(`SELECT 1 FROM ${quoted(name)} LIMIT 1`) === 1;
+    for (const sql of captureSql(file, { slot, name, columns })) file.exec(sql);
+  });
+  if (refusal !== null) file.run(`DELETE FROM ${LOG} WHERE slot = ?`, slot);
+}
+
+function widenLog(file: AppFile, width: number): void {
+  const count = `SELECT count(*) FROM pragma_table_info('${LOG}') WHERE name GLOB 'val_*'`;
+  for (let at = file.number(count) + 1; at <= width; at++)
+    file.exec(`ALTER TABLE ${LOG} ADD COLUMN val_${at}`);
+}
+
+/** Gives logged rows the new columns. What the old triggers did not log is read from the table. */
+function rewriteLog(file: AppFile, { slot, object, columns }: Tracked, sources: number[]): void {
+  const logged = (at: number): string => `${PREFIX}.val_${(sources[at] ?? 0) + 1}`;
+  const isRow = matchesKey(keyColumns(columns), (column) => logged(columns.indexOf(column)));
+  const assignments = columns.map(({ name }, at) => {
+    const present = `(SELECT ${quoted(name)} FROM ${quoted(object.name)} WHERE ${isRow})`;
+    return `val_${at + 1} = ${sources[at] === -1 ? present : logged(at)}`;
+  });
+  file.exec(`UPDATE ${LOG} AS ${PREFIX} SET ${assignments.join()} WHERE slot = ${slot}`);
+}

@@ -1,0 +1,46 @@
+import type { AppFile } from '../file/app-file.ts';
+
+/** A column that is not generated. */
+export interface Column {
+  readonly name: string;
+  /** Its place in the primary key, from 1 on; 0: it is not in the key. */
+  readonly keyPlace: number;
+  /** How the primary key compares it, in upper case. */
+  readonly collation: string;
+  /** How SQLite converts its values. INTEGER and NUMERIC convert in the same way. */
+  readonly affinity: 'numeric' | 'real' | 'text' | 'none';
+}
+
+/** The columns of a table, in order. */
+export function readColumns(file: AppFile, table: string): readonly Column[] {
+  const sql = `
+    SELECT c.name, pk, type, coalesce((
+      SELECT upper(coll) FROM pragma_index_list(?1) AS i, pragma_index_xinfo(i.name) AS x
+      WHERE origin = 'pk' AND key AND x.cid = c.cid), 'BINARY')
+    FROM pragma_table_xinfo(?1) AS c WHERE hidden = 0`;
+  return file
+    .all<[string, bigint, string, string]>(sql, table)
+    .map(([name, place, type, collation]) => {
+      return { name, keyPlace: Number(place), collation, affinity: affinityOf(type) };
+    });
+}
+
+/** The columns of the primary key, in its order. */
+export function keyColumns<T extends Column>(columns: readonly T[]): readonly T[] {
+  return columns.filter(({ keyPlace }) => keyPlace > 0).sort((a, b) => a.keyPlace - b.keyPlace);
+}
+
+/** Whether the primary key of a table is its rowid. */
+export function hasRowidKey(file: AppFile, table: string): boolean {
+  const sql = `SELECT EXISTS (SELECT 1 FROM pragma_table_info(?1) WHERE pk)
+    AND NOT EXISTS (SELECT 1 FROM pragma_index_list(?1) WHERE origin = 'pk')`;
+  return file.number(sql, table) === 1;
+}
+
+/** https://www.sqlite.org/datatype3.html#determination_of_column_affinity */
+function affinityOf(type: string): Column['affinity'] {
+  if (/int/i.test(type)) return 'numeric';
+  if (/char|clob|text/i.test(type)) return 'text';
+  if (/blob|^$/i.test(type)) return 'none';
+  return /real|floa|doub/i.test(type) ? 'real' : 'numeric';
+}

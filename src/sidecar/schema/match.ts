@@ -1,0 +1,111 @@
+import { foldName } from '../../base/text.ts';
+import type { AppFile } from '../file/app-file.ts';
+import { isSameSql } from '../file/sql-text.ts';
+import { idOf, isIncluded, type TablePatterns } from './objects.ts';
+import { latestOf, type Revision } from './revision.ts';
+import {
+  forget,
+  forgetVersions,
+  loadTracked,
+  markIncomplete,
+  saveTracked,
+  track,
+  type Tracked,
+} from './tracked.ts';
+
+/** An object of the file beside the same object in the cluster. */
+export interface Match {
+  readonly tracked: Tracked;
+  /** The cluster's revisions of it; empty: the cluster does not have it. */
+  readonly history: readonly Revision[];
+  /** Those that the file does not have yet. */
+  readonly newer: readonly Revision[];
+  /** The application has changed it since the file and the cluster agreed. */
+  readonly isChanged: boolean;
+}
+
+/**
+ * Pairs the objects of the file with those of the cluster, and notes where both have made the same
+ * change. An object that only the cluster has is tracked as a missing one. Needs the write lock.
+ */
+export function match(
+  file: AppFile,
+  revisions: readonly Revision[],
+  patterns: TablePatterns,
+): Match[] {
+  const histories = Map.groupBy(revisions, ({ object }) => object);
+  const historyOf = (one: Revision | undefined): Revision[] =>
+    histories.get(one?.object ?? 0) ?? [];
+  const free = new Map([...latestOf(revisions)].filter(([, { sql }]) => sql !== null));
+  const matches: Match[] = [];
+  const unknown: Tracked[] = [];
+  for (const tracked of loadTracked(file)) {
+    const history = historyOf(revisions[tracked.revision - 1] ?? acceptedOf(tracked, revisions));
+    const found = compare(file, tracked, history);
+    const isDropped =
+      history.at(-1)?.sql === null && (found.isChanged || tracked.object.sql === null);
+    if (isDropped) forgetVersions(file, tracked.slot);
+    if (history.length === 0 || isDropped) unknown.push(unbind(tracked));
+    else matches.push(found);
+    free.delete(history[0]?.object ?? 0);
+  }
+  for (const tracked of unknown) {
+    const namesake = [...free.values()].find((one) => idOf(one) === idOf(tracked.object));
+    free.delete(namesake?.object ?? 0);
+    if (namesake === undefined && tracked.object.sql === null) forget(file, tracked);
+    else matches.push(compare(file, tracked, historyOf(namesake)));
+  }
+  for (const latest of free.values()) {
+    const { kind, name, table } = latest;
+    if (!isIncluded(latest, patterns)) markIncomplete(file, [latest.object]);
+    else
+      matches.push(compare(file, track(file, { kind, name, table, sql: null }), historyOf(latest)));
+  }
+  return matches;
+}
+
+/** Notes that an object is as in `revision`, where its columns have the names `by`. */
+export function bind(tracked: Tracked, revision: Revision, by: 'name' | 'proposedAs'): void {
+  const ids = new Map(revision.columns.map(({ name, id }) => [foldName(name), id]));
+  tracked.columns = tracked.columns.map((column) => {
+    const name = column[by];
+    return { ...column, id: name === null ? 0 : (ids.get(foldName(name)) ?? 0), proposedAs: null };
+  });
+  tracked.revision = revision.number;
+  tracked.proposed = null;
+}
+
+/** Notes that the cluster does not know an object. */
+export function unbind(tracked: Tracked): Tracked {
+  tracked.revision = 0;
+  tracked.scanFrom = 0;
+  tracked.proposed = null;
+  tracked.columns = tracked.columns.map((column) => ({ ...column, id: 0 }));
+  return tracked;
+}
+
+function acceptedOf({ proposed }: Tracked, revisions: readonly Revision[]): Revision | undefined {
+  return revisions.findLast(
+    ({ number, sql }) =>
+      number > (proposed?.after ?? Infinity) && isSameSql(sql, proposed?.sql ?? null),
+  );
+}
+
+function compare(file: AppFile, tracked: Tracked, history: readonly Revision[]): Match {
+  const newer = (): Revision[] => history.filter(({ number }) => number > tracked.revision);
+  const isChanged = (): boolean => {
+    const base = history.find(({ number }) => number === tracked.revision);
+    return !isSameSql(tracked.object.sql, base?.sql ?? null);
+  };
+  // The application may have filled new columns, and only a scan here can find that.
+  if (isChanged()) tracked.scanFrom = 0;
+  const accepted = acceptedOf(tracked, newer());
+  if (accepted !== undefined) bind(tracked, accepted, 'proposedAs');
+  const same = newer().findLast(({ sql }) => isSameSql(sql, tracked.object.sql));
+  if (same !== undefined && isChanged()) {
+    if (tracked.revision === 0) tracked.scanFrom = same.number;
+    bind(tracked, same, 'name');
+  }
+  saveTracked(file, tracked);
+  return { tracked, history, newer: newer(), isChanged: isChanged() };
+}

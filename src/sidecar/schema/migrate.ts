@@ -1,0 +1,94 @@
+// Changes objects of the file to the definitions that the cluster has.
+
+import { foldName } from '../../base/text.ts';
+import type { AppFile } from '../file/app-file.ts';
+import { PREFIX } from '../file/layout.ts';
+import { isSameSql, listIn, quoted, textBetween, wordOf } from '../file/sql-text.ts';
+import { cellFromHex, cellParameter } from '../rows/cell.ts';
+import { hasRowidKey, readColumns } from './columns.ts';
+import { dropSql, type SchemaObject } from './objects.ts';
+import type { Revision } from './revision.ts';
+import type { Tracked } from './tracked.ts';
+
+/** Creates an object, unless it is a dropped one. */
+export function create(file: AppFile, { sql }: SchemaObject): void {
+  if (sql !== null) file.run(sql);
+}
+
+/** Gives a table and its columns the names that they have in `target`. */
+export function rename(file: AppFile, { object, columns }: Tracked, target: Revision): void {
+  const alter = `ALTER TABLE ${quoted(target.name)}`;
+  if (foldName(object.name) !== foldName(target.name))
+    file.exec(`ALTER TABLE ${quoted(object.name)} RENAME TO ${quoted(target.name)}`);
+  const moved = columns.flatMap(({ id, name }, at) => {
+    const to = target.columns.find((column) => column.id === id)?.name ?? null;
+    const taker = target.columns.find((column) => foldName(column.name) === foldName(name));
+    const isInTheWay = id > 0 && taker !== undefined && taker.id !== id;
+    return (to ?? name) !== name || isInTheWay ? [{ name, to, spare: `${PREFIX}${at}` }] : [];
+  });
+  // In two steps, because a column may take the name of another one.
+  for (const { name, spare } of moved) file.exec(`${alter} RENAME ${quoted(name)} TO ${spare}`);
+  for (const { to, spare } of moved)
+    if (to !== null) file.exec(`${alter} RENAME ${spare} TO ${quoted(to)}`);
+}
+
+/** Makes a renamed table equal to `target`: by adding columns where that is enough. */
+export function reshape(file: AppFile, target: Revision): void {
+  const sql = target.sql ?? '';
+  const select = `SELECT sql FROM sqlite_schema WHERE type = 'table' AND name = ? COLLATE NOCASE`;
+  const present = (): string => file.all<[string]>(select, target.name)[0]?.[0] ?? '';
+  const known = new Set(listIn(present()).items.map(([first]) => wordOf(first)));
+  const added = listIn(sql).items.filter(([first]) => !known.has(wordOf(first)));
+  file.attempt(() => {
+    for (const column of added)
+      file.run(`ALTER TABLE ${quoted(target.name)} ADD COLUMN ${textBetween(sql, column)}`);
+  });
+  if (!isSameSql(present(), sql)) rebuild(file, target, 'ABORT');
+}
+
+/** Creates a table again as `target`, with its rows. `IGNORE` leaves out those that do not fit. */
+export function rebuild(file: AppFile, target: Revision, policy: 'ABORT' | 'IGNORE'): void {
+  const table = quoted(target.name);
+  const attached = file.all<[string]>(
+    `SELECT sql FROM sqlite_schema WHERE tbl_name = ? COLLATE NOCASE AND type != 'table'
+     AND sql NOT NULL AND name NOT GLOB '${PREFIX}*'`,
+    target.name,
+  );
+  const old = new Set(readColumns(file, target.name).map(({ name }) => foldName(name)));
+  const kept = target.columns.filter(({ name }) => old.has(foldName(name)));
+  const added = target.columns.filter((column) => !kept.includes(column));
+  const hasRowid = (): boolean =>
+    file.number('SELECT wr FROM pragma_table_list(?)', target.name) === 0;
+  const sequence = readSequence(file, target.name);
+  // The plus sign keeps SQLite from converting values.
+  const copied = kept.map(({ name }, at) => `, +${quoted(name)} AS c${at}`).join('');
+  const rowid = hasRowid() ? '_rowid_' : 'NULL';
+  file.exec(`CREATE TEMP TABLE ${PREFIX}old AS SELECT ${rowid} AS id ${copied} FROM ${table}`);
+  file.exec(dropSql(target));
+  create(file, target);
+  const names = [...kept, ...added].map(({ name }) => quoted(name));
+  const values = [...kept.map((_, at) => `c${at}`), ...added.map((_, at) => cellParameter(at))];
+  // A full-text index may refer to the rowids.
+  if (hasRowid() && !hasRowidKey(file, target.name)) {
+    names.push('_rowid_');
+    values.push('id');
+  }
+  file.run(
+    `INSERT OR ${policy} INTO ${table} (${names.join()}) SELECT ${values.join()} FROM ${PREFIX}old`,
+    ...added.map(({ absent }) => cellFromHex(absent)),
+  );
+  file.exec(`DROP TABLE ${PREFIX}old`);
+  if (sequence !== null)
+    file.run('UPDATE sqlite_sequence SET seq = max(seq, ?) WHERE name = ?', sequence, target.name);
+  for (const [sql] of attached) {
+    if (policy === 'ABORT') file.run(sql);
+    else file.attempt(() => file.run(sql));
+  }
+}
+
+/** The counter of AUTOINCREMENT. */
+function readSequence(file: AppFile, table: string): bigint | null {
+  if (file.number(`SELECT 1 FROM sqlite_schema WHERE name = 'sqlite_sequence'`) === 0) return null;
+  const [row] = file.all<[bigint]>('SELECT seq FROM sqlite_sequence WHERE name = ?', table);
+  return row?.[0] ?? null;
+}

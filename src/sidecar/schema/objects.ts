@@ -1,0 +1,70 @@
+import { foldName } from '../../base/text.ts';
+import type { AppFile } from '../file/app-file.ts';
+import { PREFIX } from '../file/layout.ts';
+import { quoted } from '../file/sql-text.ts';
+
+/** Kinds of objects, in the order in which they can be created. `pragma` is `user_version`. */
+export const KINDS = ['table', 'virtual', 'view', 'index', 'trigger', 'pragma'] as const;
+
+/** A part of the application's schema. */
+export interface SchemaObject {
+  readonly kind: (typeof KINDS)[number];
+  readonly name: string;
+  /** The table of an index or trigger; for other kinds, `name`. */
+  readonly table: string;
+  /** The statement that creates it; null: it was dropped. */
+  readonly sql: string | null;
+}
+
+/** Which tables are replicated. In a pattern, `*` is any text and `?` any character. */
+export interface TablePatterns {
+  /** Empty: all tables. */
+  readonly include: readonly string[];
+  readonly exclude: readonly string[];
+}
+
+/** Whether an object is replicated. Indexes and triggers go with their table. */
+export function isIncluded({ table }: SchemaObject, { include, exclude }: TablePatterns): boolean {
+  const matches = (pattern: string): boolean => {
+    const literal = foldName(pattern).replaceAll(/[$()+.[\\\]^{|}]/g, '\\$&');
+    const source = literal.replaceAll('*', '.*').replaceAll('?', '.');
+    return new RegExp(`^${source}$`, 'su').test(foldName(table));
+  };
+  return (include.length === 0 || include.some(matches)) && !exclude.some(matches);
+}
+
+/** What identifies an object within one schema. */
+export function idOf({ kind, name }: Pick<SchemaObject, 'kind' | 'name'>): string {
+  return `${kind} ${foldName(name)}`;
+}
+
+/** Whether dropping the object loses data. */
+export function hasData({ kind }: SchemaObject): boolean {
+  return kind === 'table' || kind === 'virtual';
+}
+
+/** The application's objects, without those of SQLite, of virtual tables and of the sidecar. */
+export function readObjects(file: AppFile): readonly SchemaObject[] {
+  // SQLite cannot tell the shadow tables of a module that it does not have, so their names count.
+  const sql = `
+    WITH foreign_table AS MATERIALIZED (
+      SELECT name || '_' AS prefix FROM sqlite_schema WHERE type = 'table' AND rootpage = 0
+      AND NOT EXISTS (SELECT 1 FROM pragma_module_list AS m
+                      WHERE sql LIKE '%using%' || m.name || '%'))
+    SELECT iif(type = 'table' AND rootpage = 0, 'virtual', type), name, tbl_name, sql
+    FROM sqlite_schema WHERE name NOT GLOB 'sqlite_*' AND name NOT GLOB '${PREFIX}*'
+      AND tbl_name NOT IN (SELECT name FROM pragma_table_list WHERE type = 'shadow')
+      AND NOT EXISTS (SELECT 1 FROM foreign_table WHERE instr(tbl_name, prefix) = 1)
+    UNION ALL
+    SELECT 'pragma', 'user_version', 'user_version', 'PRAGMA user_version = ' || user_version
+    FROM pragma_user_version WHERE user_version != 0`;
+  return file
+    .all<[SchemaObject['kind'], string, string, string]>(sql)
+    .map(([kind, name, table, sql]) => ({ kind, name, table, sql }));
+}
+
+/** The statement that drops an object if it exists. */
+export function dropSql({ kind, name }: Pick<SchemaObject, 'kind' | 'name'>): string {
+  if (kind === 'pragma') return 'PRAGMA user_version = 0';
+  return `DROP ${kind === 'virtual' ? 'TABLE' : kind.toUpperCase()} IF EXISTS ${quoted(name)}`;
+}

@@ -1,0 +1,79 @@
+import { foldName } from '../../base/text.ts';
+import type { AppFile } from '../file/app-file.ts';
+import { type Cell, cellToHex, cellColumn } from '../rows/cell.ts';
+import { hasData, KINDS } from './objects.ts';
+import { keySignature, type Revision, type SharedColumn } from './revision.ts';
+import { saveTracked, type Tracked } from './tracked.ts';
+
+/** A local change of the schema. */
+export interface LocalChange {
+  readonly tracked: Tracked;
+  /** The revisions that the cluster has of the object; empty: it is new. */
+  readonly history: readonly Revision[];
+}
+
+/** The revisions that follow the cluster's first `count`, for local changes. */
+export function propose(file: AppFile, changes: readonly LocalChange[], count: number): Revision[] {
+  const proposals: Revision[] = [];
+  const next = (): number => count + proposals.length + 1;
+  for (const change of changes.toSorted((a, b) => rankOf(a) - rankOf(b))) {
+    const { tracked, history } = change;
+    const latest = history.at(-1);
+    if (latest !== undefined && needsReplacing(file, change)) {
+      // Once it is dropped, the local object is proposed as a new one.
+      proposals.push({ ...latest, number: next(), sql: null });
+      continue;
+    }
+    const object = latest?.object ?? next();
+    proposals.push({ ...tracked.object, number: next(), object, columns: columnsOf(file, change) });
+    tracked.proposed = { sql: tracked.object.sql, after: count };
+    tracked.columns = tracked.columns.map((column) => ({ ...column, proposedAs: column.name }));
+    saveTracked(file, tracked);
+  }
+  return proposals;
+}
+
+/** Whether other nodes would have to drop their data to follow a change. */
+export function needsReplacing(file: AppFile, change: LocalChange): boolean {
+  const { object } = change.tracked;
+  const latest = change.history.at(-1);
+  if (latest === undefined || !hasData(object)) return false;
+  if (object.sql === null || object.kind === 'virtual') return true;
+  const key = keySignature(latest.columns);
+  return key !== '' && key !== keySignature(columnsOf(file, change));
+}
+
+/** Renames come first: they change the statements of other objects, and they free names. */
+function rankOf({ tracked: { object, columns }, history }: LocalChange): number {
+  const latest = history.at(-1);
+  if (latest !== undefined && latest.name !== object.name) return -2;
+  const isRenamed = ({ id, name }: SharedColumn): boolean =>
+    columns.some((now) => now.id === id && now.name !== name);
+  return latest?.columns.some(isRenamed) === true ? -1 : KINDS.indexOf(object.kind);
+}
+
+function columnsOf(file: AppFile, { tracked, history }: LocalChange): readonly SharedColumn[] {
+  const known = history.at(-1)?.columns ?? [];
+  const unclaimed = known.filter(({ id }) => tracked.columns.every((one) => one.id !== id));
+  let lastId = history.flatMap(({ columns }) => columns).reduce((a, { id }) => Math.max(a, id), 0);
+  return tracked.columns.map(({ id, name, keyPlace, collation, affinity }) => {
+    const column = { name, keyPlace, collation, affinity };
+    const same =
+      known.find((one) => one.id === id) ??
+      unclaimed.find(({ name }) => foldName(name) === foldName(column.name));
+    if (same !== undefined) return { ...same, ...column };
+    const absent = history.length === 0 ? null : defaultOf(file, tracked.object.name, column.name);
+    return { ...column, id: ++lastId, absent: cellToHex(absent) };
+  });
+}
+
+/** Null also when it cannot be computed here: then the rows carry the value. */
+function defaultOf(file: AppFile, table: string, column: string): Cell {
+  const select = 'SELECT dflt_value FROM pragma_table_info(?) WHERE name = ?';
+  const expression = file.all<[string | null]>(select, table, column)[0]?.[0] ?? 'NULL';
+  let value: Cell = null;
+  file.attempt(() => {
+    value = file.all<[Cell]>(`SELECT ${cellColumn(`(${expression})`)}`)[0]?.[0] ?? null;
+  });
+  return value;
+}

@@ -1,0 +1,217 @@
+import { must } from '../../base/assert.ts';
+import { foldName } from '../../base/text.ts';
+import type { AppFile } from '../file/app-file.ts';
+import { type FileState, PREFIX } from '../file/layout.ts';
+import { quoted } from '../file/sql-text.ts';
+import { followSchema } from './capture.ts';
+import { keyColumns } from './columns.ts';
+import { bind, type Match, match } from './match.ts';
+import { create, rebuild, rename, reshape } from './migrate.ts';
+import { dropSql, hasData, KINDS, type SchemaObject, type TablePatterns } from './objects.ts';
+import { needsReplacing, propose } from './propose.ts';
+import type { Revision } from './revision.ts';
+import { forget, loadTracked, markIncomplete, saveTracked, type Tracked } from './tracked.ts';
+
+/**
+ * Compares each object with the last revision on which the file and the cluster agreed. What only
+ * the cluster has changed is applied to the file. What only the application has changed is
+ * proposed. An object that both have changed in different ways is stopped.
+ *
+ * One instance makes one comparison, within one write transaction.
+ */
+export class Reconciliation {
+  /** Slots of tables that need a scan. */
+  readonly recaptured: Set<number> = new Set();
+  /** Slots of tables whose rows are to be taken from the cluster again. */
+  readonly restored: Set<number> = new Set();
+  /** Why revisions could not be applied, by slot. They may be, once rows have changed. */
+  readonly failures: Map<number, string> = new Map();
+  readonly #file: AppFile;
+  readonly #revisions: readonly Revision[];
+  readonly #patterns: TablePatterns;
+  readonly #resume: FileState['resume'];
+
+  constructor(file: AppFile, revisions: readonly Revision[], patterns: TablePatterns) {
+    this.#file = file;
+    this.#revisions = revisions;
+    this.#patterns = patterns;
+    this.#resume = file.get('resume');
+  }
+
+  /** Gives the revisions to propose. After that, the schemas have to be compared again. */
+  run(): readonly Revision[] {
+    let matches = this.#match();
+    const blocked = stoppedTables(matches);
+    const wanted = matches.filter((one) => this.#isWanted(one, blocked));
+    if (wanted.length > 0) {
+      this.#apply(wanted);
+      matches = this.#match();
+    }
+    const changes: Match[] = [];
+    const stopped = new Set<string>();
+    for (const one of matches.sort(byKind)) {
+      const { tracked } = one;
+      const isWaiting = !hasData(tracked.object) && waitsFor(stopped, one);
+      const isKept =
+        this.#resume[tracked.slot] === 'local' && (one.isChanged || one.newer.length > 0);
+      tracked.stopped = isWaiting || isKept ? null : this.#whyStopped(one);
+      if (tracked.stopped === null && !isWaiting && (one.isChanged || isKept)) changes.push(one);
+      if (tracked.stopped !== null && hasData(tracked.object))
+        stopped.add(foldName(tracked.object.name));
+      saveTracked(this.#file, tracked);
+    }
+    const left = Object.entries(this.#resume).filter(([, keep]) => keep === 'local');
+    this.#file.set('resume', changes.length === 0 ? {} : Object.fromEntries(left));
+    return propose(this.#file, changes, this.#revisions.length);
+  }
+
+  #follow(): void {
+    for (const slot of followSchema(this.#file, this.#patterns)) this.recaptured.add(slot);
+  }
+
+  #match(): Match[] {
+    this.#follow();
+    return match(this.#file, this.#revisions, this.#patterns);
+  }
+
+  /** Whether the file takes the cluster's definition. */
+  #isWanted(one: Match, stopped: ReadonlySet<string>): boolean {
+    const { slot, object } = one.tracked;
+    const keep = this.#resume[slot];
+    if (keep !== undefined) return keep === 'cluster' && one.history.length > 0;
+    if (one.newer.length === 0) return false;
+    if (hasData(object)) return !one.isChanged;
+    return (!one.isChanged || object.sql === null) && !waitsFor(stopped, one);
+  }
+
+  #whyStopped(one: Match): string | null {
+    const { slot, object } = one.tracked;
+    const failure = this.failures.get(slot);
+    if (failure !== undefined) return `the cluster's definition cannot be applied here: ${failure}`;
+    if (!one.isChanged) return null;
+    if (object.sql === null) return hasData(object) ? 'it was dropped in this file' : null;
+    const latest = one.history.at(-1);
+    if (one.newer.length > 0) return `its definition differs from the cluster's: ${latest?.sql}`;
+    if (!needsReplacing(this.#file, one)) return null;
+    return `its ${object.kind === 'table' ? 'primary key' : 'definition'} was changed in this file`;
+  }
+
+  #apply(wanted: readonly Match[]): void {
+    const file = this.#file;
+    // Old indexes and triggers go first: they may need columns that are about to be dropped.
+    const others = wanted.filter(({ tracked }) => !hasData(tracked.object));
+    const old = new Map(others.map(({ tracked }) => [tracked.slot, tracked.object]));
+    const existing = [...old.values()].filter(({ sql }) => sql !== null);
+    for (const object of existing) if (object.kind !== 'view') file.exec(dropSql(object));
+    const steps = wanted
+      .filter(({ tracked }) => hasData(tracked.object))
+      .flatMap(({ tracked: { slot, object }, history, newer }) => {
+        const isAtOnce =
+          slot in this.#resume || object.sql === null || history.at(-1)?.sql === null;
+        return (isAtOnce ? history.slice(-1) : newer).map((target) => ({ slot, target }));
+      })
+      .sort((a, b) => a.target.number - b.target.number);
+    for (const { slot, target } of steps) {
+      if (this.failures.has(slot)) continue;
+      const failure = file.attempt(() => this.#migrate(slot, target));
+      if (failure !== null) this.failures.set(slot, failure);
+    }
+    // Views go last: SQLite renames nothing while one view lacks another.
+    for (const object of existing) if (object.kind === 'view') file.exec(dropSql(object));
+    // A dropped view takes its triggers along, and a table that is restored has lost them before.
+    const parents = new Set(
+      wanted
+        .filter(({ tracked }) => tracked.object.kind === 'view' || this.restored.has(tracked.slot))
+        .map(({ tracked }) => foldName(tracked.object.name)),
+    );
+    this.#createMissing(old, parents);
+  }
+
+  /** Creates the objects that replace `old` ones, and those that belong to `parents`. */
+  #createMissing(old: ReadonlyMap<number, SchemaObject>, parents: ReadonlySet<string>): void {
+    const file = this.#file;
+    const matches = this.#match();
+    const stopped = stoppedTables(matches);
+    for (const one of matches.sort(byKind)) {
+      const { slot, object } = one.tracked;
+      const latest = one.history.at(-1);
+      const isMissing =
+        object.sql === null && (old.has(slot) || parents.has(foldName(object.table)));
+      if (this.failures.has(slot)) stopped.add(foldName(object.name));
+      if (hasData(object) || !isMissing || latest === undefined) continue;
+      const failure = waitsFor(stopped, one)
+        ? 'its table is stopped'
+        : file.attempt(() => create(file, latest));
+      if (failure === null) saveTracked(file, { ...one.tracked, revision: latest.number });
+      else {
+        this.failures.set(slot, failure);
+        file.attempt(() => create(file, old.get(slot) ?? object));
+      }
+    }
+  }
+
+  #migrate(slot: number, target: Revision): void {
+    const file = this.#file;
+    const before = this.#tracked(slot);
+    const exists = before.object.sql !== null;
+    const isForced = slot in this.#resume;
+    if (exists && isForced) {
+      const copy = `${PREFIX}${before.object.name}_saved_${file.number('PRAGMA schema_version')}`;
+      file.exec(`CREATE TABLE ${quoted(copy)} AS SELECT * FROM ${quoted(before.object.name)}`);
+    }
+    const keyOf = (columns: Revision['columns'] | Tracked['columns']): string =>
+      foldName(
+        keyColumns([...columns])
+          .map(({ name }) => name)
+          .join(),
+      );
+    const hasOtherKey = isForced && keyOf(before.columns) !== keyOf(target.columns);
+    if (exists && target.sql !== null && target.kind === 'table' && !hasOtherKey) {
+      rename(file, before, target);
+      // The change log learns the new names from the triggers, and a rebuild drops those.
+      this.#follow();
+      if (isForced) rebuild(file, target, 'IGNORE');
+      else reshape(file, target);
+    } else {
+      if (exists) file.exec(dropSql(before.object));
+      if (exists) this.#follow();
+      create(file, target);
+      const { kind, name, table, sql } = target;
+      saveTracked(file, { ...this.#tracked(slot), object: { kind, name, table, sql } });
+      // A new table needs no more: the next match finds it equal to the cluster's.
+      if (before.revision === 0 && !isForced) return;
+    }
+    this.#follow();
+    const after = this.#tracked(slot);
+    bind(after, target, 'name');
+    saveTracked(file, { ...after, scanFrom: target.number });
+    if (target.sql === null) forget(file, after);
+    else if (isForced) {
+      this.restored.add(slot);
+      markIncomplete(file, [target.object]);
+    }
+  }
+
+  #tracked(slot: number): Tracked {
+    const found = loadTracked(this.#file).find((one) => one.slot === slot);
+    return must(found, () => `Object ${slot} is not tracked`);
+  }
+}
+
+function byKind(a: Match, b: Match): number {
+  return KINDS.indexOf(a.tracked.object.kind) - KINDS.indexOf(b.tracked.object.kind);
+}
+
+/** The names of tables that were dropped here, or that both sides have changed. */
+function stoppedTables(matches: readonly Match[]): Set<string> {
+  const stopped = matches.filter(
+    ({ tracked: { object }, isChanged, newer }) =>
+      hasData(object) && isChanged && (newer.length > 0 || object.sql === null),
+  );
+  return new Set(stopped.map(({ tracked }) => foldName(tracked.object.name)));
+}
+
+/** Indexes and triggers wait for their table. `user_version` describes all tables. */
+function waitsFor(stopped: ReadonlySet<string>, { tracked: { object } }: Match): boolean {
+  return object.kind === 'pragma' ? stopped.size > 0 : stopped.has(foldName(object.table));
+}

@@ -1,0 +1,55 @@
+import { QuorliteError } from '../../base/errors.ts';
+import { type Column, keyColumns } from './columns.ts';
+import { KINDS, type SchemaObject } from './objects.ts';
+
+/** A column as the cluster knows it. */
+export interface SharedColumn extends Column {
+  /** Stays the same when the column is renamed, and is never used again in its table. */
+  readonly id: number;
+  /** Its value in rows that were written before it was added: an encoded cell, in hexadecimal. */
+  readonly absent: string;
+}
+
+/** One definition of one object. The cluster's schema is a list of revisions that only grows. */
+export interface Revision extends SchemaObject {
+  /** Its place in the list, from 1 on. */
+  readonly number: number;
+  /** The id of the object: the number of its first revision. */
+  readonly object: number;
+  readonly columns: readonly SharedColumn[];
+}
+
+/** The newest revision of each object, by its id. */
+export function latestOf(revisions: readonly Revision[]): ReadonlyMap<number, Revision> {
+  return new Map(revisions.map((revision) => [revision.object, revision]));
+}
+
+/** Equal for two definitions of a table when their rows have the same keys; empty: no key. */
+export function keySignature(columns: readonly SharedColumn[]): string {
+  return keyColumns(columns)
+    .map(({ id, collation, affinity }) => `${id} ${collation} ${affinity}`)
+    .join();
+}
+
+/** The version of the shared tables and of all that is in them. A higher one is refused. */
+const FORMAT = 1;
+
+/** All that a definition may be. It cannot attach other files, for example. */
+const DEFINITION =
+  /^CREATE (?:(?:VIRTUAL )?TABLE|(?:UNIQUE )?INDEX|VIEW|TRIGGER) |^PRAGMA user_version = -?\d+$/;
+
+/** A revision as JSON. Readers skip fields that they do not know. */
+export function encodeRevision(revision: Revision): string {
+  return JSON.stringify({ format: FORMAT, ...revision });
+}
+
+/** @throws {QuorliteError} `wrong-version`, `corrupt` */
+export function decodeRevision(text: string): Revision {
+  const { format, ...revision } = JSON.parse(text) as Revision & { readonly format: number };
+  const start = `Cannot read revision ${revision.number} of the schema`;
+  if (format !== FORMAT)
+    throw new QuorliteError('wrong-version', `${start}: it needs a newer quorlite`);
+  if (!KINDS.includes(revision.kind) || (revision.sql !== null && !DEFINITION.test(revision.sql)))
+    throw new QuorliteError('corrupt', `${start}: it is malformed`);
+  return revision;
+}

@@ -1,0 +1,183 @@
+// The capture triggers. The application's SQLite runs them, so they use no recent syntax.
+
+import { foldName } from '../../base/text.ts';
+import { type Token, tokensIn } from '../../sql/names.ts';
+import type { AppFile } from '../file/app-file.ts';
+import { LOG, logNameOf } from '../file/layout.ts';
+import { listIn, quoted, textBetween, wordOf } from '../file/sql-text.ts';
+import { type Column, keyColumns } from './columns.ts';
+
+/** When an entry of the change log was made, in milliseconds since 1970. */
+export const CREATED_AT = 'round((julian_day - 2440587.5) * 86400000)';
+
+const EVENTS = ['on_insert', 'on_update', 'on_delete', 'before_insert', 'before_update'];
+
+/** A table whose changes are captured. */
+export interface Captured {
+  readonly slot: number;
+  readonly name: string;
+  readonly columns: readonly Column[];
+}
+
+/** The statements that create the triggers of a table, and the view of its change log. */
+export function captureSql(file: AppFile, table: Captured): readonly string[] {
+  const { slot, name, columns } = table;
+  const key = keyColumns(columns);
+  const values = columns.map(({ name, keyPlace }) =>
+    keyPlace > 0 ? `NEW.${quoted(name)}` : droppable(`SELECT NEW.${quoted(name)}`, [name]),
+  );
+  const logRow = (type: string): string =>
+    `${intoLog(table, columns)} VALUES (${slot}, '${type}', julianday(), ${values.join(', ')});`;
+  const oldKey = key.map(({ name }) => `OLD.${quoted(name)}`).join(', ');
+  const isSameKey = matchesKey(key, ({ name }) => `OLD.${quoted(name)}`, 'NEW.');
+  const replaced = replacedRows(file, table);
+  const viewed = columns.map(({ name }, at) => `val_${at + 1} AS ${quoted(`val_${name}`)}`);
+  return [
+    `CREATE VIEW ${quoted(logNameOf(name))} AS SELECT id, ${viewed.join(', ')}, type,
+  CAST(${CREATED_AT} AS INTEGER) AS created_at, 0 AS state FROM ${LOG} WHERE slot = ${slot}`,
+    ...replaced.create,
+    trigger(name, 'on_insert', [...replaced.log, logRow('insert')]),
+    trigger(name, 'on_update', [
+      ...replaced.log,
+      `${logDelete(table, oldKey)} WHERE NOT (${isSameKey});`,
+      logRow('update'),
+    ]),
+    trigger(name, 'on_delete', [`${logDelete(table, oldKey)};`]),
+  ];
+}
+
+/** Removes what `captureSql` has created for the table that was called `name` then. */
+export function dropCapture(file: AppFile, name: string): void {
+  const log = logNameOf(name);
+  for (const event of EVENTS) file.exec(`DROP TRIGGER IF EXISTS ${quoted(`${log}_${event}`)}`);
+  file.exec(`DROP VIEW IF EXISTS ${quoted(log)}; DROP TABLE IF EXISTS ${replacedTable(name)}`);
+}
+
+/**
+ * The present names of a captured table and of its columns, in lower case; null: its triggers are
+ * gone. ALTER TABLE … RENAME writes the new names into the triggers.
+ */
+export function presentNames(
+  file: AppFile,
+  name: string,
+): { readonly table: string; readonly columns: readonly string[] } | null {
+  const select = `SELECT tbl_name, sql FROM sqlite_schema WHERE type = 'trigger' AND name = ?`;
+  const [row] = file.all<[string, string]>(select, `${logNameOf(name)}_on_insert`);
+  if (row === undefined) return null;
+  const columns = tokensIn(row[1]).filter((_, at, all) => all[at - 2]?.text === 'NEW');
+  return { table: foldName(row[0]), columns: columns.map(wordOf) };
+}
+
+/** A condition that holds for the row whose primary key has these values. */
+export function matchesKey<T extends Column>(
+  key: readonly T[],
+  valueOf: (column: T, at: number) => string,
+  qualifier = '',
+): string {
+  const terms = key.map(
+    (one, at) =>
+      `${qualifier}${quoted(one.name)} IS ${valueOf(one, at)} COLLATE ${quoted(one.collation)}`,
+  );
+  return terms.join(' AND ');
+}
+
+/**
+ * SQLite refuses to drop a column that a trigger needs. In this form a dropped column is found in
+ * the outer query instead, so the application's ALTER TABLE … DROP COLUMN succeeds.
+ */
+function droppable(select: string, names: readonly string[]): string {
+  const nulls = names.map((name) => `NULL AS ${quoted(name)}`).join(', ');
+  return `(SELECT (${select}) FROM (SELECT ${nulls}) AS new)`;
+}
+
+/**
+ * REPLACE removes rows with the same unique values, and fires no DELETE trigger for them. So their
+ * keys are noted before a write, and those that are gone afterwards are logged as deleted.
+ */
+function replacedRows(file: AppFile, table: Captured): { create: string[]; log: string[] } {
+  const { name, columns } = table;
+  const names = file.all<[string]>('SELECT name FROM pragma_table_xinfo(?)', name).flat();
+  const conditions = uniqueConditions(file, name, new Set(names.map(foldName)));
+  if (conditions.length === 0) return { create: [], log: [] };
+  const key = keyColumns(columns);
+  const noted = replacedTable(name);
+  const keys = key.map((_, at) => `key_${at}`).join(', ');
+  const note = (filter: string): string[] => [
+    // Without a condition SQLite would write a page even when the table is empty.
+    `DELETE FROM ${noted} WHERE 1;`,
+    ...conditions.map((condition) => {
+      const words = new Set(tokensIn(condition).map(wordOf));
+      const used = names.filter((one, at) => at === 0 || words.has(foldName(one)));
+      const from = `FROM ${quoted(name)} WHERE ${condition}${filter}`;
+      const found = key.map(
+        (one, at) => `${droppable(`SELECT ${quoted(one.name)} ${from}`, used)} AS key_${at}`,
+      );
+      return `INSERT INTO ${noted} SELECT * FROM (SELECT ${found.join()}) WHERE key_0 NOT NULL;`;
+    }),
+  ];
+  const isSelf = matchesKey(key, (one) => `OLD.${quoted(one.name)}`);
+  const isNoted = matchesKey(key, (_, at) => `${noted}.key_${at}`);
+  return {
+    create: [
+      `CREATE TABLE ${noted} (${keys})`,
+      trigger(name, 'before_insert', note('')),
+      trigger(name, 'before_update', note(` AND NOT (${isSelf})`)),
+    ],
+    log: [
+      `${logDelete(table, keys)} FROM ${noted}
+    WHERE NOT EXISTS (SELECT 1 FROM ${quoted(name)} WHERE ${isNoted});`,
+    ],
+  };
+}
+
+/** For each unique index, a condition that finds the row with the same values as NEW. */
+function uniqueConditions(file: AppFile, table: string, names: ReadonlySet<string>): string[] {
+  const indexes = `SELECT name, coalesce(sql, '') FROM pragma_index_list(?) JOIN sqlite_schema
+    USING (name) WHERE type = 'index' AND "unique" AND origin != 'pk' ORDER BY name`;
+  const columns = 'SELECT name, coll FROM pragma_index_xinfo(?) WHERE key';
+  return file.all<[string, string]>(indexes, table).map(([index, sql]) => {
+    const { items, rest } = listIn(sql);
+    const terms = file.all<[string | null, string]>(columns, index).map(([name, collation], at) => {
+      const tokens = (items[at] ?? []).filter(({ text }) => !/^(?:asc|desc)$/i.test(text));
+      const term = name === null ? textBetween(sql, tokens) : quoted(name);
+      return `(${term}) = (${ofNewRow(term, names)}) COLLATE ${quoted(collation)}`;
+    });
+    if (rest.length > 0) terms.push(`(${textBetween(sql, rest.slice(1))})`);
+    return terms.join(' AND ');
+  });
+}
+
+/** An expression with `NEW.` before each column. */
+function ofNewRow(expression: string, names: ReadonlySet<string>): string {
+  const isColumn = (token: Token, at: number, all: readonly Token[]): boolean =>
+    names.has(wordOf(token)) &&
+    !/^['\d]/.test(token.text) &&
+    !/^[(']/.test(all[at + 1]?.text ?? '') &&
+    !/^(?:as|collate)$/i.test(all[at - 1]?.text ?? '');
+  return tokensIn(expression)
+    .filter(isColumn)
+    .reduceRight(
+      (text, { start }) => `${text.slice(0, start)} NEW.${text.slice(start)}`,
+      expression,
+    );
+}
+
+function trigger(table: string, event: string, body: readonly string[]): string {
+  const when = event.replace('on_', 'after_').replace('_', ' ').toUpperCase();
+  const name = quoted(`${logNameOf(table)}_${event}`);
+  return `CREATE TRIGGER ${name} ${when} ON ${quoted(table)} BEGIN\n  ${body.join('\n  ')}\nEND`;
+}
+
+function logDelete(table: Captured, key: string): string {
+  const into = intoLog(table, keyColumns(table.columns));
+  return `${into} SELECT ${table.slot}, 'delete', julianday(), ${key}`;
+}
+
+function intoLog({ columns }: Captured, given: readonly Column[]): string {
+  const places = given.map((column) => `val_${columns.indexOf(column) + 1}`);
+  return `INSERT INTO ${LOG} (slot, type, julian_day, ${places.join(', ')})`;
+}
+
+function replacedTable(name: string): string {
+  return quoted(`${logNameOf(name)}_replaced`);
+}

@@ -1,0 +1,180 @@
+import { once } from 'node:events';
+import { setTimeout as delay } from 'node:timers/promises';
+import { MessageChannel, Worker } from 'node:worker_threads';
+
+import { messageOf, QuorliteError } from '../base/errors.ts';
+import type { Logger } from '../base/logger.ts';
+import { sourceOrBuilt } from '../base/source-or-built.ts';
+import type { HistoryPart } from '../changes/history-files.ts';
+import { checkSinks } from '../command/sink-settings.ts';
+import type { RunningNode } from '../db/node.ts';
+import type { Exposition } from '../serve/monitoring/exposition.ts';
+import { spreadLeaders } from './cluster/leaders.ts';
+import { nodeShards } from './cluster/node-shards.ts';
+import { serveShards } from './cluster/remote-shards.ts';
+import { Store } from './cluster/store.ts';
+import { showChanges } from './cluster/stream-view.ts';
+import { lockFile, openFile } from './file/install.ts';
+import { CONFLICTS } from './file/layout.ts';
+import type { Revision } from './schema/revision.ts';
+import { type SidecarStatus, STARTING } from './status.ts';
+import type { WorkerData, WorkerMessage } from './worker.ts';
+
+/** How often a node checks whether the leaders have to be spread again. */
+const BALANCE_MS = 1000;
+
+/** It checks less often after failures, because a failed transfer holds up writes. */
+const BALANCE_MS_MAX = 20_000;
+
+/** A sidecar that stops goes on sending for at most so long. */
+const DRAIN_MS = 3000;
+
+/** A row from further in the future shows that a clock is wrong. */
+const SKEW_MS_MAX = 5000;
+
+/** What is replicated, and how. */
+export interface SidecarSettings extends Omit<WorkerData, 'port'> {
+  /** The least number of shards. */
+  readonly shards: number;
+  /** The URL of a sink for all shards; null: none. */
+  readonly sink: string | null;
+}
+
+/** Replicates an application's SQLite file through the node in this process. */
+export class Sidecar {
+  readonly #settings: SidecarSettings;
+  readonly #logger: Logger;
+  readonly #lock: Disposable;
+  #status = STARTING;
+  #notices: ReadonlySet<string> = new Set();
+  #revisionOf: (number: number) => Promise<Revision | undefined> = () =>
+    Promise.reject(new QuorliteError('not-ready', 'The sidecar is still starting'));
+
+  /** @throws {QuorliteError} when the file cannot be replicated; the message says what to do */
+  constructor(settings: SidecarSettings, logger: Logger) {
+    if (settings.sink !== null) checkSinks({ sidecar: { url: settings.sink } });
+    openFile(settings.path)[Symbol.dispose]();
+    this.#settings = settings;
+    this.#logger = logger;
+    this.#lock = lockFile(settings.path);
+  }
+
+  /** For `/status`. */
+  sections(): Readonly<Record<string, unknown>> {
+    return { sidecar: { file: this.#settings.path, ...this.#status } };
+  }
+
+  /** For `/metrics`. */
+  writeMetrics(out: Exposition): void {
+    const status = this.#status;
+    const gauge = (name: string, help: string, value: number): void =>
+      out.gauge(`quorlite_sidecar_${name}`, help, value);
+    gauge(
+      'pending_rows',
+      'Local changes that the cluster has not acknowledged.',
+      status.pending_rows,
+    );
+    gauge('lag_seconds', 'Age of the oldest of those changes.', status.lag_ms / 1000);
+    gauge(
+      'delay_seconds',
+      'Age of the last received change when it was applied.',
+      status.delay_ms / 1000,
+    );
+    gauge('failing', '1 while sending or applying fails.', Number(status.error !== ''));
+    gauge(
+      'stopped',
+      'Tables and other objects that are stopped.',
+      Object.keys(status.stopped).length,
+    );
+    gauge('conflicts', 'Rows in the table of conflicts.', status.conflicts);
+    out.counter('quorlite_sidecar_rows_total', 'Changed rows, by direction.', [
+      [{ direction: 'sent' }, status.sent_rows],
+      [{ direction: 'received' }, status.received_rows],
+    ]);
+  }
+
+  /** Stored changes as streams and sinks give them. */
+  showChanges(part: HistoryPart): Promise<HistoryPart> {
+    return showChanges(part, this.#revisionOf);
+  }
+
+  /** Replicates until `signal` is aborted. Rejects when it cannot go on. */
+  async run(node: RunningNode, signal: AbortSignal): Promise<void> {
+    const { shards: count, sink, ...options } = this.#settings;
+    const { port1, port2: port } = new MessageChannel();
+    serveShards(port1, nodeShards(node.databases, { count, sink }));
+    this.#revisionOf = revisionsOf(node);
+    const url = new URL(sourceOrBuilt('./worker.ts', import.meta.url), import.meta.url);
+    const workerData: WorkerData = { ...options, port };
+    const worker = new Worker(url, { workerData, transferList: [port] });
+    worker.on('message', (message: WorkerMessage) => this.#onMessage(message));
+    const failed = once(worker, 'exit');
+    try {
+      await Promise.race([failed, this.#balance(node, signal)]);
+      worker.postMessage('drain');
+      await Promise.race([failed, delay(DRAIN_MS, null, { ref: false })]);
+    } finally {
+      await worker.terminate();
+      port1.close();
+      this.#lock[Symbol.dispose]();
+    }
+  }
+
+  async #balance({ databases, id }: RunningNode, signal: AbortSignal): Promise<void> {
+    for (let pauseMs = BALANCE_MS; !signal.aborted;) {
+      try {
+        await spreadLeaders(databases, id);
+        pauseMs = BALANCE_MS;
+      } catch (error) {
+        pauseMs = Math.min(1.5 * pauseMs, BALANCE_MS_MAX);
+        this.#logger.debug?.('Cannot spread the leaders yet', { reason: messageOf(error) });
+      }
+      await delay(pauseMs, null, { signal }).catch(() => {});
+    }
+  }
+
+  #onMessage(message: WorkerMessage): void {
+    if (typeof message === 'string') {
+      this.#logger.warn?.(message);
+      return;
+    }
+    const notices = noticesOf(message, this.#settings.path);
+    for (const notice of notices) if (!this.#notices.has(notice)) this.#logger.warn?.(notice);
+    if (message.tables.join() !== this.#status.tables.join())
+      this.#logger.info?.('Replicating', { tables: message.tables });
+    this.#notices = notices;
+    this.#status = message;
+  }
+}
+
+/** What is logged once for as long as it holds. */
+function noticesOf(status: SidecarStatus, path: string): ReadonlySet<string> {
+  const notices = new Set<string>();
+  if (status.error !== '') notices.add(`Replication is waiting and will retry. ${status.error}`);
+  for (const [name, why] of Object.entries(status.local))
+    notices.add(`The rows of ${name} are not replicated: ${why}`);
+  for (const [name, why] of Object.entries(status.stopped))
+    notices.add(
+      `Replication of ${name} is stopped: ${why}. To resume, run ` +
+        `quorlite sidecar-resume ${name} --db ${path} with --keep cluster or --keep local`,
+    );
+  if (status.conflicts > 0)
+    notices.add(`Some rows were not kept or not replicated: see the table ${CONFLICTS}`);
+  if (status.delay_ms < -SKEW_MS_MAX)
+    notices.add('Rows arrive with times in the future: check the clocks of all machines');
+  return notices;
+}
+
+/** Reads revisions from the cluster as they are needed. */
+function revisionsOf({
+  databases,
+}: RunningNode): (number: number) => Promise<Revision | undefined> {
+  const shards = nodeShards(databases, { count: 1, sink: null });
+  let known = { id: '', revisions: [] as readonly Revision[] };
+  return async (number) => {
+    const [id = ''] = await shards.open();
+    if (id === known.id && number <= known.revisions.length) return known.revisions[number - 1];
+    known = { id, revisions: await new Store(shards).revisionsAfter(0) };
+    return known.revisions[number - 1];
+  };
+}

@@ -1,0 +1,31 @@
+// The thread that works on the application's file. A large transaction blocks it for a second or
+// more, which on the main thread would cost the node its heartbeats.
+
+import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
+
+import { remoteShards } from './cluster/remote-shards.ts';
+import { Driver } from './driver.ts';
+import { openFile } from './file/install.ts';
+import { Replicator, type ReplicatorOptions } from './replicator.ts';
+import type { SidecarStatus } from './status.ts';
+
+/** What the thread is started with. */
+export interface WorkerData extends Omit<ReplicatorOptions, 'warn'> {
+  readonly path: string;
+  readonly port: MessagePort;
+}
+
+/** What it posts: its status, or a warning. */
+export type WorkerMessage = SidecarStatus | string;
+
+const { path, port, ...options } = workerData as WorkerData;
+const post = (message: WorkerMessage): void => parentPort?.postMessage(message);
+const shards = remoteShards(port);
+const stopping = new AbortController();
+parentPort?.once('message', () => stopping.abort());
+await new Driver(
+  new Replicator(openFile(path), shards, { ...options, warn: post }),
+  shards,
+  post,
+).run(stopping.signal);
+port.close();

@@ -1,0 +1,81 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { findFreePorts } from '../../src/cli/ports.ts';
+import { loadNats } from '../../src/sinks/nats-target.ts';
+import { until } from '../cluster/nodes.ts';
+
+interface Message<Body> {
+  readonly subject: string;
+  json(): Body;
+}
+
+/** What is used of NATS to read a stream. */
+interface StreamReader<Body> {
+  readonly streams: {
+    getMessage(name: string, query: { readonly seq: number }): Promise<Message<Body> | null>;
+  };
+}
+
+/** A real NATS server, with a store that outlives its process. */
+export class NatsServer implements AsyncDisposable {
+  readonly #directory = mkdtempSync(join(tmpdir(), 'quorlite-nats-'));
+  readonly #port: number;
+  #process: ChildProcess;
+
+  constructor(port: number) {
+    this.#port = port;
+    this.#process = this.#spawn();
+  }
+
+  static async start(): Promise<NatsServer> {
+    const [port = 0] = await findFreePorts(1);
+    return new NatsServer(port);
+  }
+
+  get url(): string {
+    return `nats://127.0.0.1:${this.#port}`;
+  }
+
+  /** kill -9, and a new start. */
+  async restart(): Promise<void> {
+    await this.#kill();
+    this.#process = this.#spawn();
+  }
+
+  /** The messages of a stream from the first one on; waits for each. */
+  async *messages<Body>(stream: string): AsyncGenerator<Message<Body>> {
+    const { connect, jetstreamManager } = await loadNats();
+    const connection = await until('NATS', () => connect({ servers: this.url }).catch(() => null));
+    try {
+      const { streams } = (await jetstreamManager(connection)) as unknown as StreamReader<Body>;
+      for (let seq = 1; ; seq++)
+        yield await until(
+          `message ${seq}`,
+          () => streams.getMessage(stream, { seq }).catch(() => null),
+          60_000,
+        );
+    } finally {
+      await connection.close();
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#kill();
+    rmSync(this.#directory, { recursive: true });
+  }
+
+  #spawn(): ChildProcess {
+    const args = ['-a', '127.0.0.1', '-p', String(this.#port), '-js', '-sd', this.#directory];
+    return spawn('nats-server', args, { stdio: 'ignore' });
+  }
+
+  async #kill(): Promise<void> {
+    const ended = once(this.#process, 'exit');
+    this.#process.kill('SIGKILL');
+    await ended;
+  }
+}

@@ -1,0 +1,84 @@
+// LOCK_SECONDS=60 holds the write lock for a minute.
+
+import assert from 'node:assert/strict';
+import { mkdtempDisposableSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { test } from 'node:test';
+
+import { openFile } from '../../src/sidecar/file/install.ts';
+import { until } from '../cluster/nodes.ts';
+import { runProgram } from '../cluster/program.ts';
+import { fileOf, Machines, shows, statusWhen } from './machines.ts';
+import { TABLE } from './sql.ts';
+
+const LOCK_MS = 1000 * Number(process.env['LOCK_SECONDS'] ?? 0);
+
+test('a file that cannot be replicated is refused with what to do', () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'quorlite-files-'));
+  const wal = 'PRAGMA journal_mode = WAL;';
+  const newer = `CREATE TABLE __marmot__state AS SELECT 'version' AS key, '2' AS value`;
+  for (const [name, sql, message] of [
+    ['journal', TABLE, /not in WAL mode. Run: sqlite3 .* 'PRAGMA journal_mode=WAL'/],
+    ['wide', `PRAGMA encoding = 'UTF-16'; ${wal} ${TABLE}`, /UTF-16. Dump it/],
+    ['newer', wal + newer, /a newer quorlite has used it/],
+  ] as const) {
+    using app = new DatabaseSync(join(folder.path, name));
+    app.exec(sql);
+    assert.throws(() => openFile(join(folder.path, name)), message);
+  }
+  writeFileSync(join(folder.path, 'text'), 'no database');
+  assert.throws(() => openFile(join(folder.path, 'text')), /Cannot replicate .*not a database/);
+});
+
+test('running sidecars', async (t) => {
+  await using machines = await Machines.start(`${TABLE} CREATE TABLE keyless (v)`);
+  const { cluster, apps } = machines;
+  const [a, b, c] = apps;
+  const file = fileOf(cluster.node(0).spec);
+  const logs = (pattern: RegExp) => until(String(pattern), () => pattern.exec(cluster.output(0)));
+
+  await t.test('name a table without a primary key', async () => {
+    await logs(/The rows of keyless are not replicated: it has no primary key/);
+  });
+  await t.test('keep a second one away, under any name of the file', async () => {
+    symlinkSync(file, `${file}.link`);
+    const { code, stderr } = await runProgram(['sidecar', '--db', `${file}.link`]);
+    assert.deepEqual([code, /another sidecar replicates this file/.test(stderr)], [1, true]);
+  });
+  await t.test('wait for an application that holds the write lock', async () => {
+    a.exec('BEGIN IMMEDIATE; INSERT INTO t VALUES (1, 0)');
+    const end = performance.now() + LOCK_MS;
+    b.exec('INSERT INTO t VALUES (2, 0)');
+    await shows(c, 'SELECT id FROM t', '2');
+    await statusWhen(
+      cluster.url(0),
+      ({ error }) => error.includes('holds the write lock') && performance.now() > end,
+    );
+    a.exec('COMMIT');
+    for (const app of apps) await shows(app, 'SELECT id FROM t', '1,2');
+  });
+  await t.test('resume a dropped table by the command that they name', async () => {
+    a.exec('DROP TABLE t');
+    const [, command = ''] = await logs(/dropped in this file.* run quorlite (.*?) with --keep/);
+    const { stdout } = await runProgram([...command.split(' '), '--keep', 'cluster']);
+    assert.equal(stdout, 'Resumed t\n');
+    await shows(a, 'SELECT id FROM t', '1,2');
+  });
+  await t.test('let the application write without a majority, and show the lag', async () => {
+    await machines.converged();
+    await cluster.kill(1, 2);
+    a.exec('INSERT INTO t VALUES (3, 0)');
+    await statusWhen(cluster.url(0), (now) => now.pending_rows === 1 && now.lag_ms > 0);
+    const metrics = await (await fetch(`${cluster.url(0)}/metrics`)).text();
+    assert.ok(Number(/^quorlite_sidecar_lag_seconds (.*)/m.exec(metrics)?.[1]) > 0);
+    await cluster.restart(1);
+    await shows(b, 'SELECT id FROM t', '1,2,3');
+  });
+  await t.test('exit when their file is gone', async () => {
+    renameSync(file, `${file}.old`);
+    assert.equal((await cluster.node(0).exited())?.code, 70);
+    await logs(/was deleted or replaced. Start the sidecar again/);
+  });
+});

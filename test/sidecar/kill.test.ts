@@ -1,0 +1,99 @@
+// WRITE_SECONDS=60 for a longer run.
+
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { hash } from 'node:crypto';
+import { json } from 'node:stream/consumers';
+import { test, type TestContext } from 'node:test';
+
+import { QUICK_ELECTIONS } from '../fault/cluster.ts';
+import { NatsServer } from '../fault/nats.ts';
+import { contentOf, rowsOf } from './content.ts';
+import { fileOf, Machines, statusWhen } from './machines.ts';
+
+const WRITE_MS = 1000 * Number(process.env['WRITE_SECONDS'] ?? 3);
+
+/** Times are milliseconds of one clock; SQLite's are cut to whole ones. */
+interface Committed {
+  readonly id: string;
+  readonly key: number;
+  readonly start: number;
+  readonly end: number;
+  readonly balance: number;
+}
+
+interface Transaction {
+  readonly id?: string;
+  readonly changes: readonly { op: string; table?: string; after?: { id: string; key: number } }[];
+}
+
+for (const shards of [1, 3]) {
+  test(`Python writes on three nodes while they are killed: ${shards} shards`, async (t) => {
+    await using nats = await NatsServer.start();
+    await using machines = await Machines.start(
+      `CREATE TABLE entry (id TEXT PRIMARY KEY, amount);
+       CREATE TABLE shared (key INTEGER PRIMARY KEY, id)`,
+      [...QUICK_ELECTIONS, '--shards', String(shards), '--sink', `${nats.url}/app`],
+    );
+    const committed = await writeAndKill(t, machines);
+    await machines.converged();
+    const hashes = machines.apps.map((app) =>
+      hash('sha256', JSON.stringify(contentOf(app))).slice(0, 12),
+    );
+    const slowest = committed.reduce((most, { start, end }) => Math.max(most, end - start), 0);
+    t.diagnostic(
+      `${committed.length} transactions, slowest ${slowest.toFixed(0)} ms; ${hashes.join(' ')}`,
+    );
+    const [app] = machines.apps;
+    const entries = committed.flatMap(({ id }) => [`${id}+`, `${id}-`]).sort();
+    assert.deepEqual(rowsOf(app, 'SELECT id FROM entry ORDER BY id').flat(), entries);
+    const winners = new Map(rowsOf(app, 'SELECT key, id FROM shared') as [number, string][]);
+    const ends = new Map(committed.map(({ id, end }) => [id, end]));
+    for (const { id, key, start, balance } of committed) {
+      assert.ok(
+        (ends.get(winners.get(key) ?? '') ?? 0) >= start - 1,
+        `${id} lost to an earlier write`,
+      );
+      if (shards === 1) assert.equal(balance, 0, 'A part of a transaction was visible');
+    }
+    const streamed: string[] = [];
+    const shared = new Map<number, string>();
+    // JetStream has removed the duplicates by their ids.
+    for await (const message of nats.messages<Transaction>('app')) {
+      for (const { op, table, after } of message.json().changes) {
+        if (table === 'entry') streamed.push(op === 'insert' ? String(after?.id) : op);
+        else if (after !== undefined) shared.set(after.key, after.id);
+      }
+      if (
+        streamed.length >= entries.length &&
+        [...winners].every(([key, id]) => shared.get(key) === id)
+      )
+        break;
+    }
+    assert.deepEqual(streamed.sort(), entries);
+  });
+}
+
+async function writeAndKill(t: TestContext, { cluster }: Machines): Promise<readonly Committed[]> {
+  const programs = cluster.nodes.map(({ spec }) =>
+    spawn('python3', [`${import.meta.dirname}/application.py`, fileOf(spec), spec.id], {
+      stdio: ['pipe', 'pipe', 'inherit'],
+    }),
+  );
+  const outputs = Promise.all(programs.map(({ stdout }) => json(stdout) as Promise<Committed[]>));
+  try {
+    let kills = 0;
+    for (const end = performance.now() + WRITE_MS; kills < 2 || performance.now() < end; kills++) {
+      for (const url of cluster.urls)
+        await statusWhen(url, (now) => now.sent_rows > 0 && now.received_rows > 0);
+      const { at } = await cluster.leader();
+      const victims = [[at], [at, (at + 1) % 3], [(at + 2) % 3], [at], [0, 1, 2]][kills % 5] ?? [];
+      await cluster.kill(...victims);
+      await cluster.restart(...victims);
+    }
+    t.diagnostic(`${kills} rounds of kill -9`);
+  } finally {
+    for (const { stdin } of programs) stdin.end();
+  }
+  return (await outputs).flat();
+}

@@ -1,0 +1,96 @@
+import { dirname, join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { isDeepStrictEqual } from 'node:util';
+
+import type { NodeSpec } from '../../src/cli/processes.ts';
+import type { SidecarStatus } from '../../src/sidecar/status.ts';
+import { until } from '../cluster/nodes.ts';
+import { FaultCluster, loopbackSpecs, QUICK_ELECTIONS } from '../fault/cluster.ts';
+import { contentOf, rowsOf } from './content.ts';
+
+/** For conditions that need several processes on a busy machine. */
+export const PATIENCE_MS = 120_000;
+
+/** Opens a file as an application does. */
+export function openApp(path: string): DatabaseSync {
+  const app = new DatabaseSync(path, { timeout: 30_000 });
+  app.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL');
+  return app;
+}
+
+/** Waits until a query, which may fail at first, gives these values. */
+export async function shows(app: DatabaseSync, sql: string, expected: string): Promise<void> {
+  const look = (): true | null => {
+    try {
+      return String(rowsOf(app, sql)) === expected || null;
+    } catch {
+      return null;
+    }
+  };
+  await until(`${sql} to give ${expected}`, look, PATIENCE_MS);
+}
+
+/** The application's file of a node. */
+export function fileOf({ id, directory }: NodeSpec): string {
+  return join(dirname(directory), `${id}.db`);
+}
+
+/** Waits until the status of the sidecar at `url` is as `holds` wants it. */
+export function statusWhen(
+  url: string,
+  holds: (status: SidecarStatus) => boolean,
+): Promise<SidecarStatus> {
+  const look = async (): Promise<SidecarStatus | null> => {
+    const status = (await (await fetch(`${url}/status?key=sidecar`)).json()) as SidecarStatus;
+    return holds(status) ? status : null;
+  };
+  return until(String(holds), look, PATIENCE_MS);
+}
+
+/** Three sidecars as real processes, each with a connection of the application. */
+export class Machines implements AsyncDisposable {
+  readonly cluster: FaultCluster;
+  readonly apps: readonly [DatabaseSync, DatabaseSync, DatabaseSync];
+
+  constructor(cluster: FaultCluster) {
+    const open = (at: number): DatabaseSync => openApp(fileOf(cluster.node(at).spec));
+    this.cluster = cluster;
+    this.apps = [open(0), open(1), open(2)];
+  }
+
+  /** The files begin empty, and the first application creates `schema`. */
+  static async start(schema: string, args: readonly string[] = QUICK_ELECTIONS): Promise<Machines> {
+    const cluster = await FaultCluster.start(async (directory) =>
+      (await loopbackSpecs(directory, args)).map((spec) => ({
+        ...spec,
+        command: 'sidecar',
+        args: [...spec.args, '--db', fileOf(spec)],
+      })),
+    );
+    await using undo = new AsyncDisposableStack();
+    const machines = undo.use(new Machines(cluster));
+    machines.apps[0].exec(`BEGIN IMMEDIATE; ${schema}; COMMIT`);
+    await machines.converged();
+    undo.move();
+    return machines;
+  }
+
+  /** Waits until nothing is left to send, and the files are equal. */
+  async converged(): Promise<void> {
+    const look = async (): Promise<true | null> => {
+      for (const url of this.cluster.urls)
+        await statusWhen(
+          url,
+          (now) => now.state === 'replicating' && now.pending_rows === 0 && now.tables.length > 0,
+        );
+      const [first, ...others] = this.apps.map(contentOf);
+      return others.every((other) => isDeepStrictEqual(other, first)) || null;
+    };
+    await until('equal files', look, PATIENCE_MS);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const app of this.apps) app.close();
+    await this.cluster[Symbol.asyncDispose]();
+  }
+}

@@ -1,0 +1,184 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { type Site, World } from '../../sim/sidecar/world.ts';
+import type { Keep } from '../../src/sidecar/file/layout.ts';
+import { requestResume } from '../../src/sidecar/resume.ts';
+import { TABLE } from './sql.ts';
+
+const START = `${TABLE} INSERT INTO t VALUES (1, 'a'), (2, 'b'); CREATE INDEX i ON t (v);`;
+
+function rebuilt(columns: string, select: string): string {
+  return `CREATE TABLE n (${columns}); INSERT INTO n SELECT ${select} FROM t;
+    DROP TABLE t; ALTER TABLE n RENAME TO t;`;
+}
+
+function resume(site: Site, keep: Keep): Promise<number> {
+  return requestResume(site.sidecar.replica.file, 't', keep);
+}
+
+/** A migration, a query, and its result when another node has inserted (3, 'c') meanwhile. */
+const MIGRATIONS: readonly (readonly [string, string, string, string])[] = [
+  ['renames', 'ALTER TABLE t RENAME v TO w; ALTER TABLE t RENAME TO u', 'w FROM u', 'a,b,c'],
+  ['a dropped column', 'DROP INDEX i; ALTER TABLE t DROP v', '* FROM t', '1,2,3'],
+  [
+    'a reused name',
+    'ALTER TABLE t RENAME v TO w; ALTER TABLE t ADD v DEFAULT 0',
+    'w || v FROM t',
+    'a0,b0,c0',
+  ],
+  ['a generated column', 'ALTER TABLE t ADD g AS (id * 2)', 'g FROM t', '2,4,6'],
+  [
+    'a rebuilt table',
+    rebuilt('w, id INTEGER PRIMARY KEY, v', 'upper(v), id, v'),
+    'v, w FROM t',
+    'a,A,b,B,c,',
+  ],
+  ['a view', 'CREATE VIEW w AS SELECT v FROM t', 'v FROM w', 'a,b,c'],
+  ['user_version', 'PRAGMA user_version = 4', '* FROM pragma_user_version', '4'],
+  [
+    'a new table',
+    'CREATE TABLE "a ""b" ([c d] PRIMARY KEY); INSERT INTO "a ""b" VALUES (5)',
+    '* FROM "a ""b"',
+    '5',
+  ],
+];
+
+for (const [name, migration, query, expected] of MIGRATIONS) {
+  test(`${name}: reaches a node that writes, one that migrates too, and a new one`, async () => {
+    await using world = await World.start();
+    const c = world.add(START);
+    const [a, b] = await world.pair(START);
+    world.write(b, "INSERT INTO t VALUES (3, 'c')");
+    for (const site of [a, c]) world.write(site, migration);
+    await world.converge();
+    world.add();
+    await world.converge();
+    for (const site of world.sites)
+      assert.equal(String(site.rows(`SELECT ${query} ORDER BY 1`)), expected);
+  });
+}
+
+test('an added or renamed column sends no row again', async () => {
+  await using world = await World.start();
+  const [a, b] = await world.pair(START);
+  const sent = (): number => a.status.sent_rows + b.status.sent_rows;
+  const before = sent();
+  world.write(a, "ALTER TABLE t ADD w TEXT NOT NULL DEFAULT 'x'; ALTER TABLE t RENAME v TO u");
+  await world.converge();
+  assert.equal(sent(), before);
+});
+
+test('a unique index waits for the deletion of duplicates, and removes no other row', async () => {
+  await using world = await World.start();
+  const [a, b] = await world.pair(`${START} INSERT INTO t VALUES (3, 'a')`);
+  world.write(a, 'DELETE FROM t WHERE id = 3; CREATE UNIQUE INDEX u ON t (v)');
+  await a.step('agree', 'agree');
+  await world.settle(b);
+  assert.match(b.status.stopped['u'] ?? '', /UNIQUE constraint failed/);
+  await world.settle();
+  b.crash();
+  await world.converge();
+  assert.deepEqual(b.rows('SELECT id FROM t').flat(), [1, 2]);
+});
+
+for (const keep of ['cluster', 'local'] as const) {
+  test(`a table that vanishes is stopped, and resumed as the ${keep} one`, async () => {
+    await using world = await World.start();
+    const [a, b] = await world.pair(START);
+    world.write(a, "INSERT INTO t VALUES (3, 'c'); DROP TABLE t");
+    await world.settle();
+    assert.deepEqual(a.status.stopped, { t: 'it was dropped in this file' });
+    assert.deepEqual(b.rows('SELECT count(*) FROM t INDEXED BY i'), [[3]]);
+    await resume(a, keep);
+    await world.converge();
+    if (keep === 'local') assert.throws(() => b.rows('SELECT * FROM t'), /no such table/);
+    else assert.deepEqual(a.rows('SELECT count(*) FROM t INDEXED BY i'), [[3]]);
+  });
+
+  test(`schemas that differ stop only their table, which resumes as the ${keep} one`, async () => {
+    await using world = await World.start();
+    const [a, b] = await world.pair(`${START} CREATE TABLE other (id PRIMARY KEY)`);
+    world.write(a, "ALTER TABLE t ADD cluster; INSERT INTO t VALUES (3, 'c', 1)");
+    world.write(
+      b,
+      "ALTER TABLE t ADD local; INSERT INTO t VALUES (4, 'd', 1); INSERT INTO other VALUES (1)",
+    );
+    await world.settle();
+    assert.match(b.status.stopped['t'] ?? '', /differs from the cluster's: CREATE TABLE t/);
+    assert.deepEqual(a.rows('SELECT * FROM other'), [[1]]);
+    await resume(b, keep);
+    await world.converge();
+    assert.deepEqual(a.rows(`SELECT count(*), sum(${keep}) FROM t`), [[4, 1]]);
+  });
+
+  test(`a changed primary key stops its table, which resumes as the ${keep} one`, async () => {
+    await using world = await World.start();
+    const [a, b] = await world.pair(START);
+    world.write(a, rebuilt('id, v PRIMARY KEY', '*'));
+    await world.settle();
+    assert.match(a.status.stopped['t'] ?? '', /primary key was changed/);
+    await resume(a, keep);
+    await world.converge();
+    const key = keep === 'local' ? 'v' : 'id';
+    assert.deepEqual(b.rows("SELECT count(*), name FROM t, pragma_table_info('t') WHERE pk"), [
+      [2, key],
+    ]);
+  });
+}
+
+test('a migration that cannot be repeated stops its table until it is copied', async () => {
+  await using world = await World.start();
+  const [a, b] = await world.pair(START);
+  world.write(a, rebuilt('id INTEGER PRIMARY KEY, v, w NOT NULL', 'id, v, id * 10'));
+  await world.settle();
+  assert.match(b.status.stopped['t'] ?? '', /NOT NULL constraint failed: t.w/);
+  world.write(b, "UPDATE t SET v = 'z' WHERE id = 1");
+  await world.settle();
+  await resume(b, 'cluster');
+  await world.converge();
+  assert.equal(String(b.rows('SELECT v, w FROM t')), 'z,10,b,20');
+  await assert.rejects(resume(b, 'local'), /it is not stopped/);
+});
+
+test('a table without a primary key stays local until it gets one', async () => {
+  await using world = await World.start();
+  const [a, b] = await world.pair('CREATE TABLE t (id, v)');
+  world.write(a, 'INSERT INTO t VALUES (1, 1)');
+  world.write(b, 'INSERT INTO t VALUES (2, 2)');
+  await world.converge();
+  assert.match(a.status.local['t'] ?? '', /no primary key/);
+  world.write(a, rebuilt('id PRIMARY KEY, v', '*'));
+  await world.converge();
+  assert.deepEqual(b.rows('SELECT count(*) FROM t'), [[2]]);
+});
+
+test('patterns choose tables, and one that is included later catches up', async () => {
+  await using world = await World.start();
+  const schema = ['app_a', 'app_cache', 'other']
+    .map((name) => `CREATE TABLE ${name} (id PRIMARY KEY);`)
+    .join('');
+  const [a, b] = [world.add(schema), world.add(schema)];
+  b.options = { include: ['APP_*'], exclude: ['*cach?'] };
+  await world.settle();
+  world.write(a, 'INSERT INTO app_cache VALUES (1)');
+  world.write(b, 'INSERT INTO app_cache VALUES (2)');
+  await world.settle();
+  assert.deepEqual(b.status.tables, ['app_a']);
+  assert.equal(String([a, b].map((site) => site.rows('SELECT * FROM app_cache'))), '1,2');
+  b.options = {};
+  b.crash();
+  await world.converge();
+  assert.equal(String(a.rows('SELECT * FROM app_cache')), '1,2');
+});
+
+test('a table that needs a function of the application is stopped, and others go on', async () => {
+  await using world = await World.start();
+  const [a, b] = await world.pair(`${TABLE} CREATE TABLE other (id PRIMARY KEY)`);
+  a.app.function('mine', { deterministic: true }, (value) => value);
+  world.write(a, 'CREATE UNIQUE INDEX m ON t (mine(v)); INSERT INTO other VALUES (1)');
+  await world.settle();
+  world.write(a, 'INSERT INTO t VALUES (1, 1)');
+  assert.match(a.status.stopped['t'] ?? '', /cannot write to it: .*mine/);
+  assert.deepEqual(b.rows('SELECT * FROM other'), [[1]]);
+});
