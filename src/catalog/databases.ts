@@ -17,6 +17,7 @@ import type { DatabaseNode } from '../db/open.ts';
 import type { ReplicatedDatabase } from '../db/replicated-database.ts';
 import type { NodeReport } from '../db/report.ts';
 import { Cleaning } from './cleaning.ts';
+import { Departures, STAYING_FOUNDERS } from './departures.ts';
 import { type Followed, FollowedDatabases } from './followed.ts';
 import { dropDatabase, makeDatabase, type MakingParts, type Source } from './making.ts';
 import { checkName, MAIN, unknownDatabase } from './names.ts';
@@ -88,10 +89,13 @@ export class NodeDatabases implements Databases {
     // A witness makes no databases, and cannot finish what others have begun.
     this.#cleaning = node.isWitness ? null : new Cleaning(parts, this.#logger);
     this.#upkeep = new Upkeep(parts, this.#clock, this.#logger);
+    const departures = new Departures(parts, this.#logger);
+    node.keepMembersUntil((id) => departures.isNoted(id));
     const follow = (): void => {
       // A replica that is closed has nothing newer, and says so at once.
       if (this.#parts === null) return;
       catalog.whenNewer(follow);
+      departures.look();
       this.#refresh().catch((error: unknown) => {
         this.#logger.warn?.('Cannot read the catalog', { reason: messageOf(error) });
       });
@@ -145,7 +149,8 @@ export class NodeDatabases implements Databases {
   async #create(name: string, like: GroupId | null, timeoutMs: number): Promise<DatabaseInfo> {
     checkName(name);
     const { node, table } = this.#entered;
-    const sql = `INSERT INTO databases(name, founders, settings) SELECT ?2, ?3, ${FORKED_SETTINGS}`;
+    const sql = `INSERT INTO databases(name, founders, settings)
+                 SELECT ?2, ${STAYING_FOUNDERS}, ${FORKED_SETTINGS}`;
     const founders = JSON.stringify(node.founders);
     await table.change([[sql, like === null ? null : BigInt(like), name, founders]], timeoutMs);
     await this.#catchUp(timeoutMs);

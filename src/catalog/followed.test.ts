@@ -39,6 +39,8 @@ function nodeOf(before: readonly GroupId[], left: readonly GroupId[] = []) {
     remove: (group) => void groups.delete(group),
     keepAwake: () => {},
     limit: () => {},
+    leaving: [],
+    keepMembersUntil: () => {},
   };
   return { node: node as DatabaseNode, groups };
 }

@@ -71,6 +71,7 @@ const SCHEMA = [
      optimized INTEGER NOT NULL DEFAULT (unixepoch() * 1000),
      vacuumed INTEGER NOT NULL DEFAULT (unixepoch() * 1000)
    ) STRICT`,
+  'CREATE TABLE IF NOT EXISTS departures (id INTEGER PRIMARY KEY, incarnation TEXT NOT NULL)',
   `INSERT INTO databases(id, name) SELECT 1, '${MAIN}' WHERE NOT EXISTS (SELECT 1 FROM databases)`,
 ];
 

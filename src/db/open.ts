@@ -139,6 +139,17 @@ export class DatabaseNode {
     return foundersIn(this.#node.host.config);
   }
 
+  /** The members that are to leave, while this node leads the cluster; else none. */
+  get leaving(): readonly Member[] {
+    const { config, isLeader } = this.#node.host;
+    return isLeader ? config.members.filter(({ role }) => role === 'leaving') : [];
+  }
+
+  /** As leader, removes a member only when `knowsGroupsOf` says that all its groups were added. */
+  keepMembersUntil(knowsGroupsOf: (id: NodeId) => boolean): void {
+    this.#node.host.groups.knowsGroupsOf = knowsGroupsOf;
+  }
+
   /** Groups that have files on this node, whether it takes part in them or not. */
   get stored(): readonly GroupId[] {
     return this.#node.groupsStored();

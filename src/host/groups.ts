@@ -16,6 +16,7 @@ import { LateMachine, type OpenMachine } from './late-machine.ts';
 import type { RestoredGroup } from './node-ports.ts';
 import {
   type GroupPlan,
+  hasOthers,
   isBehind,
   isEqual,
   logStartOf,
@@ -91,6 +92,8 @@ const WAITING_MAX = 256;
  * misses anything, and whoever wakes first can lead.
  */
 export class Groups {
+  /** Whether every group that has a node as a member was added. Set by whoever adds them late. */
+  knowsGroupsOf: (id: NodeId) => boolean = () => true;
   readonly #port: GroupsPort;
   readonly #agreement: SleepAgreement;
   readonly #residents = new Map<GroupId, Resident>();
@@ -143,6 +146,11 @@ export class Groups {
     this.#residents.set(group, resident);
     // What may be missing here is repaired by a leader.
     if (plan.staysAwake || (log?.recovering ?? null) !== null) this.#wake(resident);
+    else if (this.#members.length > 0 && hasOthers(resident, this.#members)) {
+      // A node that leaves waits for this group, which was not here at the last `follow`.
+      this.#alignTimer?.cancel();
+      this.#alignTimer = this.#port.clock.after(0, () => this.#align());
+    }
     return resident.usage;
   }
 

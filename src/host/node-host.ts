@@ -102,7 +102,7 @@ export class NodeHost implements TransportEvents {
       ...ports,
       absence: this.#contacts.absence,
       limits: options.reapAfterMs,
-      led: () => (this.#awake.get(CLUSTER_GROUP)?.replica.isLeader === true ? this.config : null),
+      led: () => (this.isLeader ? this.config : null),
       remove: (id, timeoutMs, done) => {
         this.requests.remove(id, timeoutMs, done);
       },
@@ -115,6 +115,10 @@ export class NodeHost implements TransportEvents {
 
   get cluster(): ClusterId | null {
     return this.#cluster;
+  }
+
+  get isLeader(): boolean {
+    return this.#awake.get(CLUSTER_GROUP)?.replica.isLeader === true;
   }
 
   /** Calls `done` as soon as this node knows who founded the cluster, or that it is too late. */
@@ -431,7 +435,7 @@ export class NodeHost implements TransportEvents {
       ports: this.#ports,
       host: this.#host,
       absence: this.#contacts.absence,
-      isNeeded: (id) => this.groups.hasMember(id),
+      isNeeded: (id) => (isCluster && !this.groups.knowsGroupsOf(id)) || this.groups.hasMember(id),
       measures: this.measures,
       events: {
         fatal: (error) => {

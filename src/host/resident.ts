@@ -6,6 +6,7 @@ import type { Member } from '../raft/config.ts';
 import type { Index } from '../raft/entry.ts';
 import type { Group } from './group.ts';
 import type { LateMachine } from './late-machine.ts';
+import { isSame } from './member.ts';
 import type { RestoredGroup } from './node-ports.ts';
 import { hasCommands } from './sleep.ts';
 import type { Usage } from './usage.ts';
@@ -67,6 +68,11 @@ export function logStartOf({ open }: Resident): Index {
 export function membersOf({ open, log, plan }: Resident): readonly Member[] {
   if (open !== null) return open.group.replica.raft.config.members;
   return log === null ? plan.founders : membersIn(log);
+}
+
+/** Whether a group has a member that is not one of `members`. */
+export function hasOthers(resident: Resident, members: readonly Member[]): boolean {
+  return membersOf(resident).some((one) => !members.some((member) => isSame(one, member)));
 }
 
 /** The members that the newest configuration of a log names. */

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { test } from 'node:test';
 
+import { CatalogTable } from '../../src/catalog/records.ts';
 import { TestCluster, until } from './nodes.ts';
 import { execute } from './sql.ts';
 
@@ -68,6 +70,54 @@ test('databases that are made while a node leaves do without it', async () => {
   await left;
   await cluster.stop(leaving);
   for (const name of names) await execute(await databases.find(name), ['CREATE TABLE t (a)']);
+});
+
+test('M14: a database that is created late does without a founder that has left', async (t) => {
+  await using cluster = await TestCluster.start(2);
+  const { databases } = cluster.node(0);
+  await cluster.node(0).entered;
+  const gone = Promise.withResolvers<void>();
+  t.mock.method(
+    CatalogTable.prototype,
+    'change',
+    async function (this: CatalogTable, ...args: Parameters<CatalogTable['change']>) {
+      await gone.promise;
+      return this.change(...args);
+    },
+    { times: 1 },
+  );
+  const created = databases.create('late', 10_000);
+  await cluster.node(1).leaveCluster();
+  await cluster.stop(1);
+  gone.resolve();
+  await created;
+  await execute(await databases.find('late'), ['CREATE TABLE t (a)']);
+});
+
+test('M14: a node stays until the leader has read which databases need it', async (t) => {
+  await using cluster = await TestCluster.start(2);
+  const { databases } = cluster.node(0);
+  await execute(cluster.node(0).database, ['CREATE TABLE t (a)']);
+  const readable = Promise.withResolvers<void>();
+  const read = t.mock.method(CatalogTable.prototype, 'read', async function (this: CatalogTable) {
+    await readable.promise;
+    return this.read();
+  });
+  const created = databases.create('unread', 10_000);
+  await until('the change', () => (read.mock.callCount() > 0 ? true : null));
+  const left = cluster
+    .node(1)
+    .leaveCluster()
+    .then(() => 'left');
+  // Only time shows that nothing happens. The leader looks once a second who can go.
+  const early = await Promise.race([left, once(AbortSignal.timeout(2500), 'abort')]);
+  read.mock.restore();
+  readable.resolve();
+  await created;
+  assert.notEqual(early, 'left', 'it left before the catalog was read');
+  await left;
+  await cluster.stop(1);
+  await execute(await databases.find('unread'), ['CREATE TABLE t (a)']);
 });
 
 test('the first node of a cluster founds no other one after it has left', async () => {
