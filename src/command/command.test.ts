@@ -201,9 +201,10 @@ test('encodeWork() takes linear time for long texts that begin and end alike', (
   const sql = Array.from({ length: 1000 }, (_, at) => `${begin}${1000 + at}`);
   const statements = sql.map((text) => ({ sql: text, positional: [], named: [] }));
   const work = { statements, transaction: false, rows: false, format: 1 };
-  const startedMs = performance.now();
+  const before = process.threadCpuUsage();
   const bytes = encodeWork(work);
-  // It took 6 s.
-  assert(performance.now() - startedMs < 1500);
+  // It took 6 s. Processor time does not depend on what else the machine runs.
+  const { user, system } = process.threadCpuUsage(before);
+  assert((user + system) / 1000 < 1500);
   assert.deepEqual(decodeWork(bytes), work);
 });

@@ -16,6 +16,9 @@ const SECONDS = Number(process.env['HAMMER_SECONDS'] ?? 1);
 const SEED = Number(process.env['HAMMER_SEED'] ?? 1);
 const TIMEOUT = { timeout: (SECONDS + 60) * 1000 };
 
+/** However little a busy machine does in that time: enough for versions to spill to the disk. */
+const ROUNDS_MIN = 10;
+
 const MIB = 2 ** 20;
 const ROOMY = {
   memoryBytes: 64 * MIB,
@@ -59,7 +62,7 @@ async function hammer(options: Omit<HammerOptions, 'directory' | 'seed'>) {
   const hammer = new Hammer({ ...options, directory, seed: SEED });
   try {
     const endMs = performance.now() + SECONDS * 1000;
-    while (performance.now() < endMs) {
+    for (let round = 0; round < ROUNDS_MIN || performance.now() < endMs; round++) {
       for (let turn = 0; turn < 20; turn++) hammer.turn();
       await setImmediate();
     }
