@@ -1,5 +1,6 @@
 /** A thread for work that would hold up the event loop; see `threaded-work.ts`. */
 
+import { flushCompileCache } from 'node:module';
 import { parentPort, workerData } from 'node:worker_threads';
 
 import { must } from '../base/assert.ts';
@@ -64,3 +65,6 @@ function transferable(result: Uint8Array | Written): ArrayBuffer[] {
     .filter(({ buffer, byteLength }) => byteLength > 0 && buffer.byteLength === byteLength)
     .map(({ buffer }) => buffer as ArrayBuffer);
 }
+
+// Each thread keeps its own compiled code, which is lost when the process is killed.
+flushCompileCache();

@@ -1,10 +1,10 @@
 import { mkdtemp, rm } from 'node:fs/promises';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { silentLogger } from '../../src/base/logger.ts';
 import { openNode } from '../../src/catalog/open.ts';
+import { findFreePorts } from '../../src/cli/ports.ts';
 import type { NodeOptions, RunningNode } from '../../src/db/node.ts';
 import { PLAIN_PARTICIPATION } from '../../src/host/participation.ts';
 
@@ -29,7 +29,7 @@ export class TestCluster implements AsyncDisposable {
   /** Starts `count` nodes that form one cluster, and waits until it takes writes. */
   static async start(count: number, options: TestOptions = {}): Promise<TestCluster> {
     const root = await mkdtemp(join(tmpdir(), 'quorlite-test-'));
-    const cluster = new TestCluster(root, await freePorts(count + 3), options);
+    const cluster = new TestCluster(root, await findFreePorts(count + 3), options);
     const others = cluster.#ports.slice(0, count).map((port) => `${HOST}:${port}`);
     await Promise.all(
       others.map((_, at) => cluster.open(at, { join: others, bootstrapExpect: count })),
@@ -127,28 +127,4 @@ export async function until<T>(
     setTimeout(resolve, 5);
     await promise;
   }
-}
-
-/** Ports that nobody listens on now. */
-export async function freePorts(count: number): Promise<readonly number[]> {
-  const servers = await Promise.all(
-    Array.from({ length: count }, async () => {
-      const server = createServer();
-      const { promise, resolve } = Promise.withResolvers<void>();
-      server.listen({ host: HOST, port: 0 }, resolve);
-      await promise;
-      return server;
-    }),
-  );
-  return Promise.all(
-    servers.map(async (server) => {
-      const address = server.address();
-      const { promise, resolve } = Promise.withResolvers<void>();
-      server.close(() => {
-        resolve();
-      });
-      await promise;
-      return typeof address === 'object' && address !== null ? address.port : 0;
-    }),
-  );
 }

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 
+import { findFreePorts } from '../../src/cli/ports.ts';
 import type { Discovery } from '../../src/discovery/discovery.ts';
 import { ask } from '../../src/discovery/http.ts';
 import { parseDiscovery } from '../../src/discovery/parse.ts';
 import { nodeOf, SELF, testStore } from '../../src/discovery/store.suite.ts';
-import { freePorts } from '../cluster/nodes.ts';
 import { Etcd } from './etcd.ts';
 
 const { signal } = new AbortController();
@@ -25,7 +25,7 @@ function open(key: string, fields: object = { endpoints: [etcd.address] }): Disc
 testStore(open);
 
 test('the next endpoint is asked when one cannot be reached', async () => {
-  const [port] = await freePorts(1);
+  const [port] = await findFreePorts(1);
   const closed = `127.0.0.1:${port}`;
   const discovery = open('next', { endpoints: [`http://${closed}`, `http://${etcd.address}`] });
   assert.equal(await discovery.claim(nodeOf('a'), signal), true);

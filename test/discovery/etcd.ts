@@ -4,7 +4,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { freePorts, until } from '../cluster/nodes.ts';
+import { findFreePorts } from '../../src/cli/ports.ts';
+import { until } from '../cluster/nodes.ts';
 
 /** A server of etcd with a directory of its own. */
 export class Etcd implements AsyncDisposable {
@@ -34,7 +35,7 @@ export class Etcd implements AsyncDisposable {
   /** Resolves once it answers. */
   static async start(...flags: readonly string[]): Promise<Etcd> {
     const directory = await mkdtemp(join(tmpdir(), 'quorlite-etcd-'));
-    const etcd = new Etcd(directory, await freePorts(2), flags);
+    const etcd = new Etcd(directory, await findFreePorts(2), flags);
     try {
       // Rejects when there is no such program.
       await once(etcd.#process, 'spawn');

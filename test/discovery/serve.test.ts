@@ -5,8 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
+import { findFreePorts } from '../../src/cli/ports.ts';
 import { FakeConsul } from '../../src/discovery/fake-consul.suite.ts';
-import { freePorts, until } from '../cluster/nodes.ts';
+import { until } from '../cluster/nodes.ts';
 import { Program, runProgram } from '../cluster/program.ts';
 
 /** Of a node on any free ports, which finds others by `consul`. */
@@ -62,7 +63,7 @@ test('nodes that the DNS has found a cluster together', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'quorlite-discovery-'));
   await using _ = { [Symbol.asyncDispose]: () => rm(folder, { recursive: true }) };
   await using programs = new AsyncDisposableStack();
-  const peers = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+  const peers = (await findFreePorts(3)).map((port) => `127.0.0.1:${port}`);
   process.env['RQLITE_DISCO_DNS_HOSTS'] = peers.join(',');
   try {
     const started = peers.map((peer, at) => {

@@ -1,8 +1,8 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import os from 'node:os';
 import path from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 
-import { isReady } from '../../src/cli/ask.ts';
 import { findFreePorts } from '../../src/cli/ports.ts';
 import {
   localCluster,
@@ -12,11 +12,12 @@ import {
   type NodeSpec,
 } from '../../src/cli/processes.ts';
 import { until } from '../cluster/nodes.ts';
+import { send } from './sql.ts';
 
 /** Kept from one cluster and run to the next: nodes start in half the time with compiled code. */
 process.env['NODE_COMPILE_CACHE'] ??= path.join(
   import.meta.dirname,
-  '../../node_modules/.cache/quorlite-fault',
+  '../../node_modules/.cache/quorlite-test',
 );
 
 /** Elections that fit a test and still leave room for a busy machine. */
@@ -33,6 +34,8 @@ export const QUICK_ELECTIONS: readonly string[] = [
 const ANSWER_MS = 2000;
 /** Starting three processes on a machine with other work. */
 const READY_MS = 60_000;
+/** Between questions to a node that starts, which needs the processor more. */
+const READY_PAUSE_MS = 25;
 
 /** A node as it describes itself. */
 export interface NodeState {
@@ -131,7 +134,10 @@ export class FaultCluster implements AsyncDisposable {
         `node ${at} to be ready`,
         async () => {
           if (!this.node(at).running) throw new Error(`Node ${at} ended: ${this.output(at)}`);
-          return (await isReady({ url, timeoutMs: ANSWER_MS })) ? true : null;
+          const target = `${url}/readyz?sync&timeout=${ANSWER_MS}ms`;
+          if ((await send(target, null, ANSWER_MS)).status === 200) return true;
+          await pause(READY_PAUSE_MS);
+          return null;
         },
         READY_MS,
       );
@@ -181,8 +187,8 @@ export async function loopbackSpecs(
 /** How the node at `url` sees itself; null when it does not answer. */
 export async function stateOf(url: string): Promise<NodeState | null> {
   try {
-    const response = await fetch(`${url}/status`, { signal: AbortSignal.timeout(ANSWER_MS) });
-    const { store, quorlite } = (await response.json()) as StatusDocument;
+    const { text } = await send(`${url}/status`, null, ANSWER_MS);
+    const { store, quorlite } = JSON.parse(text) as StatusDocument;
     const { state: role, term, last_log_index: lastIndex } = store.raft;
     return { role, term, lastIndex, leader: store.leader.node_id, diskLow: quorlite.disk_low };
   } catch {

@@ -6,11 +6,15 @@ import { Outages } from '../../src/cli/demo/outages.ts';
 import { setUp } from '../../src/cli/demo/traffic.ts';
 import { runWriter } from '../../src/cli/demo/writer.ts';
 import { judge } from '../../src/cli/verify/verify.ts';
+import { pause } from '../../src/cli/wait.ts';
 import { portTo } from '../../src/client/connect.ts';
 import { until } from '../cluster/nodes.ts';
 import { isAcknowledged, write as sendWrite } from './sql.ts';
 
 const VERIFY_MS = 30_000;
+
+/** After a failure on every node: requests that fail at once take a core from nodes that start. */
+const OUTAGE_PAUSE_MS = 100;
 
 /**
  * The writers, ledger and audit of `quorlite demo`, for a cluster that a test breaks: every write
@@ -74,10 +78,13 @@ export class Load implements AsyncDisposable {
   async #run(writer: number, urls: readonly string[]): Promise<void> {
     // Each begins at another node, and goes on to the next one when a write fails.
     let node = writer;
+    let failures = 0;
     const write = async (statements: readonly string[]): Promise<Outcome> => {
       const answer = await sendWrite(urls[node % urls.length] ?? '', statements);
-      if (isAcknowledged(answer)) return 'acknowledged';
+      failures = isAcknowledged(answer) ? 0 : failures + 1;
+      if (failures === 0) return 'acknowledged';
       node++;
+      if (failures % urls.length === 0) await pause(OUTAGE_PAUSE_MS, this.#end.signal);
       return answer.status === 0 || answer.code === 'unknown-outcome' ? 'unknown' : 'refused';
     };
     const { ledger } = this;

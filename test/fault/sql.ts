@@ -1,6 +1,8 @@
 /** One request to one node, as it is: what it answers is the point. */
 
 import assert from 'node:assert/strict';
+import { type IncomingMessage, request } from 'node:http';
+import { text as readText } from 'node:stream/consumers';
 
 /** An answer, or the reason why there was none. */
 export interface Answered {
@@ -62,21 +64,33 @@ export function isAcknowledged(answer: Answered): boolean {
   return answer.status === 200 && answer.code === '' && !answer.text.includes('"error"');
 }
 
+/**
+ * A POST of JSON, or a GET without `body`. For requests that are sent in a loop: `fetch` takes
+ * several times the processor time.
+ */
+export async function send(url: string, body: string | null, timeoutMs: number): Promise<Answered> {
+  const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
+  const options =
+    body === null ? {} : { method: 'POST', headers: { 'content-type': 'application/json' } };
+  const sent = request(url, options, resolve)
+    .on('error', reject)
+    .end(body ?? undefined);
+  const limit = setTimeout(() => sent.destroy(new Error('Timed out')), timeoutMs);
+  try {
+    const response = await promise;
+    const code = String(response.headers['x-quorlite-error'] ?? '');
+    return { status: response.statusCode ?? 0, text: await readText(response), code };
+  } catch (error) {
+    return { status: 0, text: String(error), code: '' };
+  } finally {
+    clearTimeout(limit);
+  }
+}
+
 async function post(
   url: string,
   target: string,
   { statements, timeoutMs }: { readonly statements: readonly string[]; readonly timeoutMs: number },
 ): Promise<Answered> {
-  try {
-    const response = await fetch(url + target, {
-      method: 'POST',
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify(statements),
-      signal: AbortSignal.timeout(timeoutMs + PATIENCE_MS),
-    });
-    const code = response.headers.get('x-quorlite-error') ?? '';
-    return { status: response.status, text: await response.text(), code };
-  } catch (error) {
-    return { status: 0, text: String(error), code: '' };
-  }
+  return send(url + target, JSON.stringify(statements), timeoutMs + PATIENCE_MS);
 }

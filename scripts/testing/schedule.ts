@@ -1,0 +1,56 @@
+import { type Plan, PROCESSES } from './plan.ts';
+
+/** Test files for one `node --test`. */
+export interface Job {
+  readonly kind: 'units' | 'integration';
+  readonly files: readonly string[];
+  /** How many jobs may run while this one does, itself included. */
+  readonly jobsMax: number;
+}
+
+/** Tests that wait most of the time: for elections, syncs and timeouts. */
+const WAITING = /^test\/(cluster|library)\//;
+
+/** Busy files that take longest, in that order: started last, each would run alone at the end. */
+const LONGEST: readonly string[] = [
+  'test/fault/full-disk.test.ts',
+  'test/fault/partition.test.ts',
+  'test/fault/kill.test.ts',
+  'test/fault/load.test.ts',
+  'test/compat/compat.test.ts',
+  'test/fault/changes.test.ts',
+  'test/cluster/dev.test.ts',
+  'test/fault/sinks.test.ts',
+];
+
+/**
+ * The jobs of a plan in the order of their start. Units and tests that wait share the cores with
+ * one job more than there are cores. The rest starts many processes, and gets a core for each job.
+ */
+export function jobsOf({ units, integration }: Plan): readonly Job[] {
+  const longest = LONGEST.filter((file) => integration.includes(file));
+  const rest = integration.filter((file) => !longest.includes(file));
+  const waiting = rest.filter((file) => WAITING.test(file));
+  const busy = [...longest, ...rest.filter((file) => !WAITING.test(file))];
+  const lists = units.filter((files) => files.length > 0);
+  return [
+    ...lists.map((files): Job => ({ kind: 'units', files, jobsMax: PROCESSES + 1 })),
+    ...waiting.map((file): Job => ({ kind: 'integration', files: [file], jobsMax: PROCESSES + 1 })),
+    ...busy.map((file): Job => ({ kind: 'integration', files: [file], jobsMax: PROCESSES })),
+  ];
+}
+
+/** Starts jobs in order, each as soon as there is room for it. Resolves when all have ended. */
+export async function runJobs(
+  jobs: readonly Job[],
+  run: (job: Job) => Promise<void>,
+): Promise<void> {
+  const running = new Map<Job, Promise<void>>();
+  for (const job of jobs) {
+    while ([job, ...running.keys()].some(({ jobsMax }) => running.size >= jobsMax))
+      await Promise.race(running.values());
+    const ended = run(job).finally(() => running.delete(job));
+    running.set(job, ended);
+  }
+  await Promise.all(running.values());
+}
