@@ -97,11 +97,13 @@ for (const [{ place, code }, isRemote] of examples.flatMap((example) => [
     await context.db.execute(TABLE);
     await prepare(context.db);
     const file = join(cluster.root, `${place.replaceAll(/\W/g, '-')}.ts`);
-    const names = [...Object.keys(context), 'onlyLarge', 'folder'].join(', ');
+    const names = [...Object.keys(context), 'onlyLarge', 'folder', 'signal'].join(', ');
     writeFileSync(file, `export async function run({ ${names} }) {\n{\n${code}\n}\n}\n`);
     const { run } = (await import(file)) as { run: (context: object) => Promise<void> };
     const folder = mkdtempSync(join(cluster.root, 'example-'));
-    await run({ ...context, onlyLarge: true, folder });
+    // It ends the examples that follow changes.
+    const signal = AbortSignal.timeout(500);
+    await run({ ...context, onlyLarge: true, folder, signal });
   });
 }
 
@@ -110,6 +112,7 @@ async function prepare({ databases, users }: quorlite.Quorlite): Promise<void> {
   for (const { username } of await users.list()) await users.remove(username);
   for (const { name } of await databases.list()) if (name !== 'main') await databases.drop(name);
   await databases.create('shop');
+  await databases.configure('main', { changes: true });
 }
 
 function examplesOf(path: string): Example[] {
