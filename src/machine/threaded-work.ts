@@ -59,6 +59,7 @@ export class ThreadedWork implements LongWork {
       url: WORKER,
       clock,
       places,
+      tellsStart: true,
       keeps: () => false,
       waitingMax: WAITING_MAX,
       waitMsMax: Infinity,

@@ -36,6 +36,7 @@ class Fixture {
       waitingMax = 9,
       waitMsMax = 1e6,
       letsEnd = false,
+      tellsStart = false,
       places = new ThreadPlaces(99),
     } = {},
   ) {
@@ -47,6 +48,7 @@ class Fixture {
       waitMsMax,
       letsEnd,
       areLong: false,
+      tellsStart,
       places,
       keeps: (result) => result.startsWith('keep'),
       begin: () => {
@@ -225,4 +227,13 @@ test('a thread ends for one of another database, unless it keeps something', asy
   const late = waiting.run('c');
   waiting.clock.advance(100);
   assert.match(await late, /^timeout: .*no thread was free/);
+});
+
+test('the time that a thread needs to start does not count for its job', async (t) => {
+  const { threads, clock } = new Fixture(t, { tellsStart: true });
+  const settle = Promise.withResolvers<string>();
+  threads.run('short', { timeoutMs: 10_000, workMs: 50 }, settle);
+  clock.advance(1000);
+  clock.advance(1000);
+  assert.equal(await settle.promise, 'short 1 50');
 });

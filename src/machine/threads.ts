@@ -23,6 +23,8 @@ export interface Asked<Message> {
 /** What a thread answers to a job: its result, or the error that it ended with. */
 export type Answered<Result> =
   | { readonly result: Result }
+  /** A new thread has loaded its code, and begins its first job. */
+  | 'started'
   /** The limited part is over. What is left may take until the job's deadline. */
   | 'nearly done'
   | { readonly code: ErrorCode; readonly error: string };
@@ -52,6 +54,8 @@ export interface ThreadsOptions<Result, WorkerData> {
   readonly letsEnd: boolean;
   /** All jobs are long from the start, and none begins again. */
   readonly areLong: boolean;
+  /** A new thread answers `started`; its first job is timed from then on. */
+  readonly tellsStart: boolean;
 }
 
 /** Nobody waits for the job any more. */
@@ -188,6 +192,7 @@ export class Threads<Message, Result, WorkerData> {
     const [job, timer] = waiting;
     timer.cancel();
     this.#waiting.delete(job);
+    const isNew = thread === undefined;
     try {
       thread ??= this.#start();
     } catch (error) {
@@ -197,19 +202,27 @@ export class Threads<Message, Result, WorkerData> {
       return;
     }
     this.#give(thread, job);
+    // On a busy machine the start alone can take longer than a short job may.
+    if (isNew && this.#options.tellsStart)
+      this.#bound(thread, job.deadline - this.#options.clock.now());
   }
 
   #give(thread: Thread<Message, Result, WorkerData>, job: Job<Message, Result>): void {
-    const { clock } = this.#options;
-    const { message, workMs, deadline } = job;
-    const timeoutMs = Math.max(0, Math.ceil(Math.min(workMs, deadline - clock.now())));
     this.#options.places.works(thread);
     thread.job = job;
+    const timeoutMs = this.#time(thread, job);
+    thread.worker.postMessage({ message: job.message, timeoutMs } satisfies Asked<Message>);
+  }
+
+  /** Times a job from now on; gives how long it may take. */
+  #time(thread: Thread<Message, Result, WorkerData>, job: Job<Message, Result>): number {
+    const { clock } = this.#options;
+    const timeoutMs = Math.max(0, Math.ceil(Math.min(job.workMs, job.deadline - clock.now())));
     thread.timer?.cancel();
     thread.timer = clock.after(LONG_MS, () => {
       this.#onLong(thread, job, timeoutMs - LONG_MS);
     });
-    thread.worker.postMessage({ message, timeoutMs } satisfies Asked<Message>);
+    return timeoutMs;
   }
 
   /** `job` has run for a while, and may go on for `timeoutMs`. */
@@ -272,6 +285,10 @@ export class Threads<Message, Result, WorkerData> {
     // It was given up: the answer comes from a thread that is being ended.
     if (job === null) return;
     const { clock } = this.#options;
+    if (answered === 'started') {
+      this.#time(thread, job);
+      return;
+    }
     if (answered === 'nearly done') {
       this.#bound(thread, job.deadline - clock.now());
       return;

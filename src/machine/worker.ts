@@ -68,3 +68,4 @@ function transferable(result: Uint8Array | Written): ArrayBuffer[] {
 
 // Each thread keeps its own compiled code, which is lost when the process is killed.
 flushCompileCache();
+port.postMessage('started' satisfies Answered<Written>);
