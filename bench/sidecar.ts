@@ -17,8 +17,9 @@ const INSERT = 'INSERT INTO item VALUES (?, ?, ?)';
 const TRIGGER_ROUNDS = 21;
 const MEASURED_MS = 10_000;
 
-/** V8 collects the garbage of the start some seconds later. */
-const SETTLE_MS = 20_000;
+/** In the first minute V8 still compacts its heaps, and threads of the start end. */
+const SETTLE_MS = 70_000;
+const IDLE_MS = 30_000;
 
 /** What was measured, the figure, and what is wanted. */
 export type SidecarFigure = readonly [what: string, figure: string, wanted: string];
@@ -38,10 +39,10 @@ export async function measureSidecar(
     );
   await delay(SETTLE_MS, null, { signal });
   const before = cpu();
-  await delay(MEASURED_MS, null, { signal });
+  await delay(IDLE_MS, null, { signal });
   figures.push([
     'idle, three nodes together, % of a core',
-    formatNumber((cpu() - before) / MEASURED_MS / 10, 1),
+    formatNumber((cpu() - before) / IDLE_MS / 10, 1),
     '< 2',
   ]);
   for (const rate of [5, 100, 1000, 5000]) {

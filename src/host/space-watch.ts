@@ -3,8 +3,9 @@ import { QuorliteError } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
 import type { Disk } from '../storage/disk.ts';
 
-/** How often free space is measured: a statfs, some microseconds. */
+/** Time between two measurements for each free GiB, and at least; a wake-up costs idle nodes. */
 const LOOK_MS = 250;
+const LOOK_MS_MAX = 5000;
 
 /**
  * Less than this is refused: what is accepted between two looks must still fit, in the journal and
@@ -77,7 +78,8 @@ export class SpaceWatch {
   }
 
   #lookAgain(): void {
-    this.#timer = this.#options.clock.after(LOOK_MS, () => {
+    const afterMs = Math.min(LOOK_MS_MAX, LOOK_MS * Math.max(1, this.#freeBytes / 2 ** 30));
+    this.#timer = this.#options.clock.after(afterMs, () => {
       try {
         this.#measure();
         this.#lookAgain();

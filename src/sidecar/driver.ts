@@ -1,14 +1,13 @@
 import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises';
 
 import { messageOf, QuorliteError } from '../base/errors.ts';
-import type { Shards } from './cluster/shards.ts';
 import { isInstalled } from './file/install.ts';
 import { FileWatcher } from './file/watcher.ts';
 import type { Replicator } from './replicator.ts';
 import { type SidecarStatus, STARTING, statusOf } from './status.ts';
 
 /** How often the shards are looked up, and progress is stored. */
-const TICK_MS = 2000;
+const TICK_MS = 3000;
 
 /** The pause after a failure, and the least time between two reports of the status. */
 const PAUSE_MS = 100;
@@ -19,7 +18,6 @@ const SCAN_MS = 3_600_000;
 /** Runs the steps of a replicator whenever the file or a shard has changed. */
 export class Driver {
   readonly #replicator: Replicator;
-  readonly #shards: Shards;
   readonly #report: (status: SidecarStatus) => void;
   /** Shards that have no changes: a wait for the next ones is under way. */
   readonly #quiet = new Set<number>();
@@ -30,9 +28,8 @@ export class Driver {
   #status = STARTING;
   #isReportDue = false;
 
-  constructor(replicator: Replicator, shards: Shards, report: (status: SidecarStatus) => void) {
+  constructor(replicator: Replicator, report: (status: SidecarStatus) => void) {
     this.#replicator = replicator;
-    this.#shards = shards;
     this.#report = report;
   }
 
@@ -131,7 +128,7 @@ export class Driver {
     const isBusy = await replicator.receive(shards);
     for (const shard of shards) {
       this.#quiet.add(shard);
-      const wait = this.#shards.wait({ shard, after: replicator.applied[shard] ?? 0 });
+      const wait = replicator.wait(shard);
       // After a failure, `receive` meets the same error and handles it.
       void Promise.allSettled([wait]).then(() => {
         this.#quiet.delete(shard);

@@ -72,7 +72,13 @@ export class FileReplica {
 
   /** False: `reconcile` is needed before rows can be exchanged. */
   get isAgreed(): boolean {
-    return this.#agreed === this.#cookie();
+    return this.#agreed !== '';
+  }
+
+  /** Looks for changes of the schema in the file; gives `isAgreed`. */
+  checkSchema(): boolean {
+    if (this.#agreed !== this.#cookie()) this.#agreed = '';
+    return this.isAgreed;
   }
 
   /** Makes sure that all tables have their triggers. */
@@ -141,7 +147,7 @@ export class FileReplica {
     const { file } = this;
     let hasBegun = false;
     const transaction = (): boolean => {
-      if (!this.isAgreed) return false;
+      if (!this.checkSchema()) return false;
       hasBegun = true;
       if (!this.#hasHiddenTriggers) this.#hideTriggers();
       this.outbox.trim();

@@ -89,7 +89,7 @@ export class Replicator {
 
   /** Exchanges changes of the schema. */
   async agree(): Promise<boolean> {
-    if (this.isReady) return false;
+    if (this.isReady && this.replica.checkSchema()) return false;
     await this.replica.capture();
     if (this.applied.length === 0) await this.connect();
     if (this.#proposals.length > 0) await this.#store.propose(this.#proposals);
@@ -144,6 +144,11 @@ export class Replicator {
           'see --transaction-rows',
       );
     return true;
+  }
+
+  /** Resolves when `receive` has work for a shard, or some seconds later. This is not a step. */
+  wait(shard: number): Promise<void> {
+    return this.#store.wait(shard, { after: this.applied[shard] ?? 0 });
   }
 
   /** Applies the next transactions of these shards, together with their applied indexes. */
@@ -207,6 +212,7 @@ export class Replicator {
     const position = scans.get(table?.tracked.slot ?? 0);
     if (table === undefined || position === undefined || !this.isReady) return false;
     if (this.incomplete.length > 0 || outbox.backlog.rows > BATCH.rows) return false;
+    if (!this.replica.checkSchema()) return true;
     const { tracked } = table;
     const { suspects, keyless, next } = scan(this.#file, table, position);
     if (suspects.length > 0 || next === null) {

@@ -21,7 +21,7 @@ import { type SidecarStatus, STARTING } from './status.ts';
 import type { WorkerData, WorkerMessage } from './worker.ts';
 
 /** How often a node checks whether the leaders have to be spread again. */
-const BALANCE_MS = 1000;
+const BALANCE_MS = 3000;
 
 /** It checks less often after failures, because a failed transfer holds up writes. */
 const BALANCE_MS_MAX = 20_000;

@@ -23,9 +23,7 @@ const post = (message: WorkerMessage): void => parentPort?.postMessage(message);
 const shards = remoteShards(port);
 const stopping = new AbortController();
 parentPort?.once('message', () => stopping.abort());
-await new Driver(
-  new Replicator(openFile(path), shards, { ...options, warn: post }),
-  shards,
-  post,
-).run(stopping.signal);
+await new Driver(new Replicator(openFile(path), shards, { ...options, warn: post }), post).run(
+  stopping.signal,
+);
 port.close();

@@ -10,6 +10,9 @@ import { Delivery, type DeliveryStatus } from './delivery.ts';
 /** How often it is looked which databases have sinks, and whether this node leads them. */
 const LOOK_MS = 250;
 
+/** The same while there is no sink at all. */
+const IDLE_LOOK_MS = 2000;
+
 /** To configure a sink, or to wake a database. */
 const STEP_MS = 5000;
 
@@ -57,7 +60,10 @@ export class Sinks {
         return null;
       });
       if (wanted !== null) this.#follow(node, wanted);
-      await delay(LOOK_MS, undefined, { signal }).catch(() => {});
+      const hasSinks =
+        this.#options.own !== null ||
+        node.databases.known().some(({ settings }) => Object.keys(settings.sinks).length > 0);
+      await delay(hasSinks ? LOOK_MS : IDLE_LOOK_MS, undefined, { signal }).catch(() => {});
     }
     this.#follow(node, new Map());
     await Promise.all([...this.#running.values()].map(({ ended }) => ended));

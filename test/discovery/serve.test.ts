@@ -93,7 +93,7 @@ test('nodes that each know one other become one cluster by gossip', async () => 
   const folder = await mkdtemp(join(tmpdir(), 'quorlite-discovery-'));
   await using _ = { [Symbol.asyncDispose]: () => rm(folder, { recursive: true }) };
   await using programs = new AsyncDisposableStack();
-  const peers = (await freePorts(4)).map((port) => `127.0.0.1:${port}`);
+  const peers = (await findFreePorts(4)).map((port) => `127.0.0.1:${port}`);
   const start = (at: number): Program => {
     const config = JSON.stringify({ seeds: [peers[Math.max(0, at - 1)]] });
     const flags = `--http 127.0.0.1:0 --peer ${peers[at]} --bootstrap-expect 3 --discovery gossip`;

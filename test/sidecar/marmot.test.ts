@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-import { freePorts, until } from '../cluster/nodes.ts';
+import { findFreePorts } from '../../src/cli/ports.ts';
+import { until } from '../cluster/nodes.ts';
 import { Program, runProgram } from '../cluster/program.ts';
 import { rowsOf } from './content.ts';
 import { openApp, PATIENCE_MS, shows } from './machines.ts';
@@ -55,7 +56,7 @@ class Pane {
 test("Marmot's README session, its control pane, a node that joins, and -cleanup", async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'quorlite-marmot-'));
   Object.assign(process.env, { TMPDIR: folder.path, AUTH_KEY: KEY });
-  const ports = await freePorts(6);
+  const ports = await findFreePorts(6);
   const start = (at: number): Program => {
     const line = (SESSION[at] ?? '').replaceAll(
       /:(816|600)(\d)/g,

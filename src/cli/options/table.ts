@@ -63,6 +63,11 @@ export function option<V>(
   };
 }
 
+/** The same option with another default. */
+export function withDefault<V>(spec: OptionSpec<V>, defaultText: string): OptionSpec<V> {
+  return { ...spec, defaultText, missing: () => spec.parse(defaultText) };
+}
+
 /** An option that is null unless given. */
 export function optional<V>(type: ValueType<V>, settings: OptionText): OptionSpec<V | null> {
   return {

@@ -1,6 +1,6 @@
 import { SHARDS_MAX } from '../../sidecar/cluster/shards.ts';
 import type { Keep } from '../../sidecar/file/layout.ts';
-import { option, optional, type OptionTable } from '../options/table.ts';
+import { option, optional, type OptionTable, withDefault } from '../options/table.ts';
 import { count, filePath, flag, oneOf, text, textList } from '../options/value.ts';
 import { type ServeOptions, serveOptions } from '../serve/options.ts';
 
@@ -56,6 +56,10 @@ export const sidecarOptions: OptionTable<SidecarOptions> = {
     default: 'false',
   }),
   ...serveOptions,
+  // No client waits for an election here, and fewer heartbeats leave the processor to the
+  // application. A leader whose process dies is still replaced at once.
+  electionTimeout: withDefault(serveOptions.electionTimeout, '3s'),
+  heartbeat: withDefault(serveOptions.heartbeat, '1s'),
 };
 
 /** The table of `sidecar-resume`. */

@@ -217,9 +217,11 @@ function writeProcess(out: Exposition, { process: measures }: MonitoringSources)
   out.gauge('nodejs_heap_size_total_bytes', 'Heap of JavaScript.', heapTotal);
   out.gauge('nodejs_heap_size_used_bytes', 'What is used of it.', heapUsed);
   out.gauge('nodejs_external_memory_bytes', 'Memory of objects outside of it.', external);
-  out.histogram('nodejs_eventloop_delay_seconds', 'How late timers are, looked at every 100 ms.', [
-    [{}, measures.delays],
-  ]);
+  out.histogram(
+    'nodejs_eventloop_delay_seconds',
+    'How late timers are, checked every 100 ms; up to 2 s when idle.',
+    [[{}, measures.delays]],
+  );
   out.counter(
     'nodejs_eventloop_active_seconds_total',
     'Time in which the event loop did not wait.',

@@ -2,8 +2,12 @@ import { constants, PerformanceObserver } from 'node:perf_hooks';
 
 import { Histogram } from '../../base/histogram.ts';
 
-/** How often it is looked whether the event loop is late. A delay of so long is never missed. */
+/** How often the event loop is checked for delays. */
 const LOOK_MS = 100;
+
+/** The same while it works for less than `IDLE_SHARE` of the time: each check wakes the process. */
+const IDLE_LOOK_MS = 2000;
+const IDLE_SHARE = 0.02;
 
 const KINDS: ReadonlyMap<number, string> = new Map([
   [constants.NODE_PERFORMANCE_GC_MINOR, 'minor'],
@@ -30,16 +34,21 @@ export class ProcessMeasures {
   /** Measures until `stop`. */
   start(): void {
     this.#observer.observe({ entryTypes: ['gc'] });
-    let dueAt = performance.now() + LOOK_MS;
-    this.#timer = setInterval(() => {
-      const now = performance.now();
-      this.delays.observe(Math.max(0, now - dueAt));
-      dueAt = now + LOOK_MS;
-    }, LOOK_MS).unref();
+    this.#lookAfter(LOOK_MS);
   }
 
   stop(): void {
     this.#observer.disconnect();
-    if (this.#timer !== null) clearInterval(this.#timer);
+    if (this.#timer !== null) clearTimeout(this.#timer);
+  }
+
+  #lookAfter(ms: number): void {
+    const dueAt = performance.now() + ms;
+    const before = performance.eventLoopUtilization();
+    this.#timer = setTimeout(() => {
+      this.delays.observe(Math.max(0, performance.now() - dueAt));
+      const isIdle = performance.eventLoopUtilization(before).utilization < IDLE_SHARE;
+      this.#lookAfter(isIdle ? Math.min(2 * ms, IDLE_LOOK_MS) : LOOK_MS);
+    }, ms).unref();
   }
 }

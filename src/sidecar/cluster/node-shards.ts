@@ -77,11 +77,8 @@ export function nodeShards(
       const request = { ...NO_BOUNDS, work: decode(work), timeoutMs: STEP_MS, forward: true };
       return (await find(shard)).query({ ...request, level: 'linearizable' });
     },
-    async changes({ shard, after }) {
-      return (await find(shard)).changes({ after, timeoutMs: 0, isStored: true });
-    },
-    async wait({ shard, after }) {
-      await (await find(shard)).changes({ after, timeoutMs: STEP_MS, isStored: true });
+    async changes({ shard, after, waits = false }) {
+      return (await find(shard)).changes({ after, timeoutMs: waits ? STEP_MS : 0, isStored: true });
     },
     async abandon({ shard, transaction }) {
       (await find(shard)).abandon(transaction);

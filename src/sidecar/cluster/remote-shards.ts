@@ -50,7 +50,6 @@ export function remoteShards(port: MessagePort): Shards {
     execute: remote('execute'),
     query: remote('query'),
     changes: remote('changes'),
-    wait: remote('wait'),
     abandon: remote('abandon'),
   };
 }

@@ -23,10 +23,12 @@ export interface Shards {
   ): Promise<Reply>;
   /** A linearizable read. */
   query(request: ShardRequest): Promise<Reply>;
-  /** The next stored changes after an index, without waiting. */
-  changes(request: { readonly shard: number; readonly after: number }): Promise<HistoryPart>;
-  /** Resolves when there are changes after an index, or some seconds later. */
-  wait(request: { readonly shard: number; readonly after: number }): Promise<void>;
+  /** The next stored changes after an index; with `waits`, it waits some seconds for them. */
+  changes(request: {
+    readonly shard: number;
+    readonly after: number;
+    readonly waits?: boolean;
+  }): Promise<HistoryPart>;
   /** Rolls back a transaction that is open. */
   abandon(request: { readonly shard: number; readonly transaction: string }): Promise<void>;
 }

@@ -1,6 +1,7 @@
 import { ByteWriter } from '../../base/bytes.ts';
 import { QuorliteError } from '../../base/errors.ts';
 import { type Change, workOf } from '../../catalog/ask.ts';
+import type { HistoryPart } from '../../changes/history-files.ts';
 import { ChangesReader } from '../../changes/reader.ts';
 import type { Value } from '../../command/command.ts';
 import { encodeWork } from '../../command/encode.ts';
@@ -38,6 +39,8 @@ export interface Received {
 /** The rows and the schema that the cluster has. Every write can be repeated without effect. */
 export class Store {
   readonly #shards: Shards;
+  /** What `wait` has read, by shard. */
+  readonly #ahead = new Map<number, HistoryPart & { readonly after: number }>();
 
   constructor(shards: Shards) {
     this.#shards = shards;
@@ -45,6 +48,7 @@ export class Store {
 
   /** Creates the tables of a shard. Gives an index at the end of a transaction, to follow from. */
   async prepare(shard: number): Promise<number> {
+    this.#ahead.delete(shard);
     const create = CREATE_TABLES.map((sql): Change => [sql]);
     return (await this.#commit(shard, [[...create, [MARK_SENDER, 0n]]])).index;
   }
@@ -96,6 +100,12 @@ export class Store {
     return (await this.#shards.query({ shard, work: encodeWork(workOf([], false)) })).index;
   }
 
+  /** Resolves when a shard has changes after an index, or some seconds later. */
+  async wait(shard: number, { after }: { readonly after: number }): Promise<void> {
+    const part = await this.#shards.changes({ shard, after, waits: true });
+    if (part.records.length > 0) this.#ahead.set(shard, { ...part, after });
+  }
+
   /** The next transactions, without the rows of `sender`. @throws {QuorliteError} `not-kept` */
   async receive(
     shard: number,
@@ -104,7 +114,10 @@ export class Store {
     const rows: Row[] = [];
     let [isOwn, isOpen, hasRevisions] = [false, false, false];
     for (let from = after; ;) {
-      const { records, through } = await this.#shards.changes({ shard, after: from });
+      const ahead = this.#ahead.get(shard);
+      this.#ahead.delete(shard);
+      const { records, through } =
+        ahead?.after === from ? ahead : await this.#shards.changes({ shard, after: from });
       for (const { bytes, index } of records) {
         const reader = new ChangesReader(bytes);
         for (const change of reader.items()) {

@@ -20,6 +20,8 @@ const CODE = { error: 1, busy: 5, io: 10, full: 13, tooBig: 18, constraint: 19, 
 /** The sidecar's connection to the application's file. Rows are arrays, integers are bigints. */
 export class AppFile implements Disposable {
   readonly path: string;
+  /** When its last write transaction ended, by `performance.now`. */
+  writtenAt = 0;
   readonly #database: DatabaseSync;
   readonly #statements = new Map<string, StatementSync>();
   #restUntil = 0;
@@ -100,6 +102,7 @@ export class AppFile implements Disposable {
       throw this.#explained(error);
     } finally {
       const end = performance.now();
+      this.writtenAt = end;
       const restMs = Math.max(0, this.#restUntil - start) + end - start;
       this.#restUntil = end + Math.min(restMs, REST_MS_MAX);
     }

@@ -3,7 +3,7 @@ import { type FSWatcher, realpathSync, statSync, watch } from 'node:fs';
 import type { AppFile } from './app-file.ts';
 
 /** Notifications can be missing, so the file is also polled: at least this often. */
-const POLL_MS_MAX = 500;
+const POLL_MS_MAX = 1000;
 
 /** A busy file is only polled: a notification for each write would cost more. */
 const WATCH_AFTER_MS = 8;
@@ -53,14 +53,17 @@ export class FileWatcher implements Disposable {
     } catch {
       // The next step of the replicator meets the same error, and reports it.
     }
-    const delayMs = Math.min(POLL_MS_MAX, Math.ceil((performance.now() - this.#activeAt) / 2));
+    const delayMs = Math.min(POLL_MS_MAX, Math.ceil(performance.now() - this.#activeAt));
     this.#timer = setTimeout(() => this.#poll(), delayMs);
   }
 
   #watch(): FSWatcher {
     const onEvent = (): void => {
       this[Symbol.dispose]();
-      this.#activeAt = performance.now();
+      // Right after a write of the sidecar, that write is the likely cause: few polls will do.
+      const now = performance.now();
+      const isOwn = now - this.#file.writtenAt < WATCH_AFTER_MS / 2;
+      this.#activeAt = Math.max(this.#activeAt, isOwn ? now - WATCH_AFTER_MS : now);
       this.#poll();
     };
     return watch(`${realpathSync(this.#file.path)}-wal`, onEvent).on('error', onEvent);

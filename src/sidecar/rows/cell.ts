@@ -60,7 +60,7 @@ export function readCell(reader: ByteReader): Cell {
     case TAG.real:
       return reader.f64();
     case TAG.text:
-      return Buffer.from(reader.blob()).toString('hex').toUpperCase();
+      return readHex(reader);
     case TAG.blob:
       return reader.blob();
     default:
@@ -82,6 +82,22 @@ export function cellToHex(cell: Cell): string {
 /** The reverse of `cellToHex`. */
 export function cellFromHex(hex: string): Cell {
   return readCell(new ByteReader(fromHex(hex)));
+}
+
+const DIGITS = Buffer.from('0123456789ABCDEF');
+const digits = Buffer.alloc(4 * LOOP_BYTES_MAX);
+
+/** For short texts a loop is faster than a view of their bytes. */
+function readHex(reader: ByteReader): string {
+  const length = reader.varint();
+  if (2 * length > digits.length)
+    return Buffer.from(reader.raw(length)).toString('hex').toUpperCase();
+  for (let at = 0; at < length; at++) {
+    const byte = reader.u8();
+    digits[2 * at] = DIGITS[byte >> 4] ?? 0;
+    digits[2 * at + 1] = DIGITS[byte & 15] ?? 0;
+  }
+  return digits.toString('latin1', 0, 2 * length);
 }
 
 function digit(hex: string, at: number): number {

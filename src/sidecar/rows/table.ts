@@ -69,7 +69,8 @@ export class Table {
 
   /** Inserts or updates a row. Throws when it violates a constraint. */
   put(cells: readonly Cell[]): void {
-    this.#file.prepare(this.#sql.put).run(...cells);
+    // Unlike `run`, `get` builds no object with the number of changes.
+    this.#file.prepare(this.#sql.put).get(...cells);
   }
 
   /** Inserts a row and gives it back, or gives another row that has one of its unique values. */
