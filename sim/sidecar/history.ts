@@ -4,6 +4,8 @@ import assert from 'node:assert/strict';
 
 import { messageOf, QuorliteError } from '../../src/base/errors.ts';
 import { below, Sfc32 } from '../../src/base/prng.ts';
+import { WAITING } from '../../src/sidecar/file/layout.ts';
+import { scan, SCAN_START } from '../../src/sidecar/rows/scan.ts';
 import { type Site, STEPS, World } from './world.ts';
 
 const EVENTS = 500;
@@ -30,6 +32,15 @@ export async function runHistory(seed: number): Promise<ReadonlyMap<string, numb
   const history = new History(world, seed);
   await history.run();
   return history.counts;
+}
+
+/** A scan would take a missing row for a deleted one, and the files would converge without it. */
+function requireNoRowMissing({ sidecar: { isReady, replica } }: Site): void {
+  if (!isReady || !replica.checkSchema() || replica.log.backlog.rows > 0) return;
+  const isWaiting = `SELECT 1 FROM ${WAITING} WHERE slot = ? AND key = ?`;
+  for (const table of replica.tables.values())
+    for (const key of scan(replica.file, table, SCAN_START).suspects)
+      assert.ok(replica.file.number(isWaiting, table.tracked.slot, key), 'A row is missing');
 }
 
 class History {
@@ -64,6 +75,7 @@ class History {
       await this.#event(site).catch((error: unknown) => {
         if (!/injected|constraint failed/.test(messageOf(error))) throw error;
       });
+      requireNoRowMissing(site);
       if (site.sidecar.applied.length === 1 && !this.#has.pruning)
         assert.deepEqual(
           site.rows('SELECT site FROM pair GROUP BY site HAVING count(*) = 1 OR min(v) < max(v)'),

@@ -27,6 +27,13 @@ function threadedNode(t: TestContext, given: Partial<TestNodeOptions> = {}): Tes
   return node;
 }
 
+/** The same, with a thread that has started: jobs are timed only from then on. */
+async function startedNode(t: TestContext): Promise<TestNode> {
+  const node = threadedNode(t);
+  await read(node, `${ENDLESS} SELECT x FROM n LIMIT 9999`);
+  return node;
+}
+
 /** What a read gives, or how it fails. */
 function read(
   { machine }: TestNode,
@@ -62,7 +69,7 @@ test('an endless statement ends at its limit, and its thread goes on', async (t)
 });
 
 test('a thread that cannot be interrupted is ended a second after its limit', async (t) => {
-  const node = threadedNode(t);
+  const node = await startedNode(t);
   const stuck = read(node, "SELECT instr(zeroblob(9000000), zeroblob(4000000) || x'01')", 50);
   clock.advance(1050);
   assert.match(await stuck, /its thread was ended$/);
@@ -77,7 +84,7 @@ test('a thread reads a state that is kept', async (t) => {
 });
 
 test('query() gives what ends a read on a thread', async (t) => {
-  const node = threadedNode(t);
+  const node = await startedNode(t);
   const ended = new Promise((resolve) => {
     const work = workOf([`${ENDLESS} SELECT max(x) FROM n`], { rows: true });
     const query = { work, statementTimeoutMs: 0, timeoutMs: 600_000 };

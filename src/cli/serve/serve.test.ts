@@ -76,5 +76,5 @@ test('serve takes a service that knows the nodes instead of their addresses', ()
   check({ discovery: 'consul-kv' });
   refuses({ discovery: 'dns', join: 'db1:4002' }, /--join and --discovery together/);
   refuses({ discovery: 'etcd-kv', bootstrapExpect: '3' }, /--bootstrap-expect with etcd-kv/);
-  refuses({ discovery: 'gossip' }, /must be one of dns, dns-srv, etcd-kv, consul-kv$/);
+  refuses({ discovery: 'zookeeper' }, /must be one of dns, dns-srv, etcd-kv, consul-kv, gossip$/);
 });
