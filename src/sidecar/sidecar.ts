@@ -46,6 +46,8 @@ export class Sidecar {
   readonly #logger: Logger;
   readonly #lock: Disposable;
   #status = STARTING;
+  /** Until then the node itself logs what it waits for. */
+  #isMember = false;
   #notices: ReadonlySet<string> = new Set();
   #revisionOf: (number: number) => Promise<Revision | undefined> = () =>
     Promise.reject(new QuorliteError('not-ready', 'The sidecar is still starting'));
@@ -104,6 +106,9 @@ export class Sidecar {
     const { port1, port2: port } = new MessageChannel();
     serveShards(port1, nodeShards(node.databases, { count, sink }));
     this.#revisionOf = revisionsOf(node);
+    void node.entered.then(() => {
+      this.#isMember = true;
+    });
     const url = new URL(sourceOrBuilt('./worker.ts', import.meta.url), import.meta.url);
     const workerData: WorkerData = { ...options, port };
     const worker = new Worker(url, { workerData, transferList: [port] });
@@ -139,7 +144,8 @@ export class Sidecar {
       return;
     }
     const notices = noticesOf(message, this.#settings.path);
-    for (const notice of notices) if (!this.#notices.has(notice)) this.#logger.warn?.(notice);
+    for (const notice of notices)
+      if (this.#isMember && !this.#notices.has(notice)) this.#logger.warn?.(notice);
     if (message.tables.join() !== this.#status.tables.join())
       this.#logger.info?.('Replicating', { tables: message.tables });
     this.#notices = notices;

@@ -57,7 +57,7 @@ export const sidecarOptions: OptionTable<SidecarOptions> = {
   }),
   ...serveOptions,
   // No client waits for an election here, and fewer heartbeats leave the processor to the
-  // application. A leader whose process dies is still replaced at once.
+  // application. A leader whose process dies is still replaced without that timeout.
   electionTimeout: withDefault(serveOptions.electionTimeout, '3s'),
   heartbeat: withDefault(serveOptions.heartbeat, '1s'),
 };
