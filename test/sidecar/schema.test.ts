@@ -182,3 +182,15 @@ test('a table that needs a function of the application is stopped, and others go
   assert.match(a.status.stopped['t'] ?? '', /cannot write to it: .*mine/);
   assert.deepEqual(b.rows('SELECT * FROM other'), [[1]]);
 });
+
+test('an old copy that joins drops a unique index that the cluster has dropped', async () => {
+  await using world = await World.start();
+  const start = `${START} CREATE UNIQUE INDEX u ON t (v)`;
+  const a = world.add(start);
+  await world.settle();
+  world.write(a, "DROP INDEX u; INSERT INTO t VALUES (3, 'a')");
+  await world.settle();
+  world.add(start);
+  await world.converge();
+  assert.equal(String(a.rows('SELECT v FROM t ORDER BY id')), 'a,b,a');
+});

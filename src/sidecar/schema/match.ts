@@ -39,7 +39,9 @@ export function match(
   const free = new Map([...latestOf(revisions)].filter(([, { sql }]) => sql !== null));
   const matches: Match[] = [];
   const unknown: Tracked[] = [];
-  for (const tracked of loadTracked(file)) {
+  const all = loadTracked(file);
+  const isJoining = all.every(({ revision, proposed }) => revision === 0 && proposed === null);
+  for (const tracked of all) {
     const history = historyOf(revisions[tracked.revision - 1] ?? acceptedOf(tracked, revisions));
     const found = compare(file, tracked, history);
     const isDropped =
@@ -50,7 +52,9 @@ export function match(
     free.delete(history[0]?.object ?? 0);
   }
   for (const tracked of unknown) {
-    const namesake = [...free.values()].find((one) => idOf(one) === idOf(tracked.object));
+    const namesake =
+      [...free.values()].find((one) => idOf(one) === idOf(tracked.object)) ??
+      (isJoining ? droppedAs(tracked, revisions) : undefined);
     free.delete(namesake?.object ?? 0);
     if (namesake === undefined && tracked.object.sql === null) forget(file, tracked);
     else matches.push(compare(file, tracked, historyOf(namesake)));
@@ -82,6 +86,18 @@ export function unbind(tracked: Tracked): Tracked {
   tracked.proposed = null;
   tracked.columns = tracked.columns.map((column) => ({ ...column, id: 0 }));
   return tracked;
+}
+
+/**
+ * The revision of an index or trigger that the cluster has dropped from a table that it still has.
+ * An old copy of the file must not bring it back: a unique index would delete valid rows.
+ */
+function droppedAs({ object }: Tracked, revisions: readonly Revision[]): Revision | undefined {
+  if (object.kind !== 'index' && object.kind !== 'trigger') return undefined;
+  const table = idOf({ kind: 'table', name: object.table });
+  if (![...latestOf(revisions).values()].some((one) => one.sql !== null && idOf(one) === table))
+    return undefined;
+  return revisions.findLast((one) => idOf(one) === idOf(object) && isSameSql(one.sql, object.sql));
 }
 
 function acceptedOf({ proposed }: Tracked, revisions: readonly Revision[]): Revision | undefined {
