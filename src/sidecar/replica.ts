@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto';
 
 import { assert } from '../base/assert.ts';
+import { foldName } from '../base/text.ts';
 import type { AppFile } from './file/app-file.ts';
 import { hideTriggers } from './file/hide-triggers.ts';
 import { install } from './file/install.ts';
@@ -70,6 +71,20 @@ export class FileReplica {
     return this.#tracked;
   }
 
+  /** Slots of tables that have a unique index whose definition is not the cluster's. */
+  get disputed(): readonly number[] {
+    const names = this.#tracked
+      .filter(
+        ({ object, stopped }) =>
+          stopped !== null && object.sql?.startsWith('CREATE UNIQUE') === true,
+      )
+      .map(({ object }) => foldName(object.table));
+    if (names.length === 0) return [];
+    return this.#tracked
+      .filter(({ object }) => names.includes(foldName(object.name)))
+      .map(({ slot }) => slot);
+  }
+
   /** False: `reconcile` is needed before rows can be exchanged. */
   get isAgreed(): boolean {
     return this.#agreed !== '';
@@ -127,6 +142,7 @@ export class FileReplica {
       const { recaptured, restored, failures } = reconciliation;
       this.scan(recaptured);
       this.#openTables(revisions);
+      this.file.exec(`UPDATE ${WAITING} SET is_due = 0 WHERE slot IN (${this.disputed.join()})`);
       // The rest of a transaction may have gone with its table.
       if (!this.log.observe()) this.outbox.end();
       if (restored.size > 0) this.#collect(Infinity);

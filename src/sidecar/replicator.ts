@@ -238,15 +238,17 @@ export class Replicator {
   /** Resolves rows that violate a constraint, once the file has all that could make them valid. */
   async resolve(): Promise<boolean> {
     const file = this.#file;
+    // An index that other nodes do not have must not delete their rows.
+    const isDecidable = `slot NOT IN (${this.replica.disputed.join()})`;
     if (
       !this.isReady ||
-      file.number(`SELECT 1 FROM ${WAITING} LIMIT 1`) === 0 ||
+      file.number(`SELECT 1 FROM ${WAITING} WHERE ${isDecidable} LIMIT 1`) === 0 ||
       this.incomplete.length > 0
     )
       return false;
     if (this.#barrier === null) {
       const barrier = await Promise.all(this.applied.map((_, shard) => this.#store.catchUp(shard)));
-      await file.write(() => file.exec(`UPDATE ${WAITING} SET is_due = 1`));
+      await file.write(() => file.exec(`UPDATE ${WAITING} SET is_due = ${isDecidable}`));
       this.#barrier = barrier;
     }
     const behind = this.#barrier.flatMap((index, shard) =>

@@ -194,3 +194,18 @@ test('an old copy that joins drops a unique index that the cluster has dropped',
   await world.converge();
   assert.equal(String(a.rows('SELECT v FROM t ORDER BY id')), 'a,b,a');
 });
+
+test('a unique index that cannot be replaced yet deletes no rows', async () => {
+  await using world = await World.start();
+  const [a, b] = await world.pair(
+    `${START} ALTER TABLE t ADD w DEFAULT 0; CREATE UNIQUE INDEX u ON t (v)`,
+  );
+  world.write(a, 'UPDATE t SET w = id; DROP INDEX u; CREATE UNIQUE INDEX u ON t (w)');
+  world.write(a, "INSERT INTO t VALUES (3, 'a', 3)");
+  await a.step('agree', 'agree');
+  await world.settle(b);
+  await world.settle();
+  b.crash();
+  await world.converge();
+  assert.deepEqual(a.rows('SELECT count(*) FROM t'), [[3]]);
+});
