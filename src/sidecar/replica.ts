@@ -4,7 +4,7 @@ import { assert } from '../base/assert.ts';
 import { foldName } from '../base/text.ts';
 import type { AppFile } from './file/app-file.ts';
 import { hideTriggers } from './file/hide-triggers.ts';
-import { install } from './file/install.ts';
+import { install, isInstalled } from './file/install.ts';
 import { OUTBOX, VERSIONS, WAITING } from './file/layout.ts';
 import { isSameSql } from './file/sql-text.ts';
 import { ChangeLog } from './rows/change-log.ts';
@@ -43,6 +43,8 @@ export class FileReplica {
   readonly scans: Map<number, ScanPosition> = new Map();
   /** Changes with the schema: rows that were sent before may be needed in this file again. */
   sender: number = newSender();
+  /** Another connection has changed the schema. Restoring a backup into the file does that too. */
+  mayBeRestored = false;
   readonly #patterns: TablePatterns;
   #tracked: readonly Tracked[] = [];
   #revisions: readonly Revision[] = [];
@@ -53,6 +55,8 @@ export class FileReplica {
   #captured = '';
   #agreed = '';
   #hasHiddenTriggers = false;
+  /** The last `schema_version` at which the file had our tables. */
+  #installedVersion: number | undefined;
 
   constructor(file: AppFile, patterns: TablePatterns) {
     this.file = file;
@@ -205,6 +209,7 @@ export class FileReplica {
       this.#agreed = '';
       this.#hasHiddenTriggers = false;
       this.file.reloadSchema();
+      this.mayBeRestored ||= this.#captured !== '' && this.#captured !== this.#cookie();
       return change();
     });
   }
@@ -248,6 +253,9 @@ export class FileReplica {
   #cookie(): string {
     const { file } = this;
     const versions = [file.number('PRAGMA schema_version'), file.number('PRAGMA user_version')];
+    // A backup from before the sidecar lacks our tables.
+    if (versions[0] !== this.#installedVersion && !isInstalled(file)) return 'not installed';
+    this.#installedVersion = versions[0];
     return JSON.stringify([versions, file.get('resume')]);
   }
 }

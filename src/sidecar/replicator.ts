@@ -76,6 +76,9 @@ export class Replicator {
       this.applied = [];
       await this.replica.useShards(ids);
     }
+    if (this.replica.mayBeRestored && this.applied.length > 0)
+      [this.applied, this.#copying, this.#barrier] = [this.#file.get('applied'), null, null];
+    this.replica.mayBeRestored = false;
     if (performance.now() >= this.#retryAt) this.#mayLackRevisions = true;
     if (this.applied.length > 0) return;
     [this.#revisions, this.#proposals, this.#barrier] = [[], [], null];
@@ -91,7 +94,7 @@ export class Replicator {
   async agree(): Promise<boolean> {
     if (this.isReady && this.replica.checkSchema()) return false;
     await this.replica.capture();
-    if (this.applied.length === 0) await this.connect();
+    if (this.applied.length === 0 || this.replica.mayBeRestored) await this.connect();
     if (this.#proposals.length > 0) await this.#store.propose(this.#proposals);
     this.#proposals = [];
     await this.#readRevisions();
@@ -99,7 +102,7 @@ export class Replicator {
     const { proposals, hasFailures } = await this.replica.reconcile(this.#revisions);
     this.#retryAt = hasFailures ? start + RETRY_FACTOR * (performance.now() - start) : Infinity;
     this.#proposals = proposals;
-    this.#mayLackRevisions = false;
+    this.#mayLackRevisions = this.replica.mayBeRestored;
     if (!this.replica.tables.has(this.#copying?.object ?? 0)) this.#copying = null;
     if (proposals.length === 0) await this.save();
     return true;

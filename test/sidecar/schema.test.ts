@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { backup, DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 
 import { type Site, World } from '../../sim/sidecar/world.ts';
@@ -208,4 +209,21 @@ test('a unique index that cannot be replaced yet deletes no rows', async () => {
   b.crash();
   await world.converge();
   assert.deepEqual(a.rows('SELECT count(*) FROM t'), [[3]]);
+});
+
+test('a backup that is restored while the sidecar runs catches up', async () => {
+  await using world = await World.start();
+  const [a, b] = [world.add(START), world.add(START)];
+  await backup(b.app, `${b.path}.plain`);
+  await world.settle();
+  await backup(b.app, `${b.path}.replicated`);
+  world.write(a, "INSERT INTO t VALUES (3, 'c')");
+  world.write(b, "INSERT INTO t VALUES (4, 'd')");
+  await world.settle();
+  for (const kind of ['replicated', 'plain']) {
+    using source = new DatabaseSync(`${b.path}.${kind}`);
+    await backup(source, b.path);
+    await world.converge();
+    assert.deepEqual(b.rows('SELECT count(*) FROM t'), [[4]]);
+  }
 });
