@@ -227,3 +227,19 @@ test('a backup that is restored while the sidecar runs catches up', async () => 
     assert.deepEqual(b.rows('SELECT count(*) FROM t'), [[4]]);
   }
 });
+
+test('a full-text index that is added to a table with rows is filled on all nodes', async () => {
+  await using world = await World.start();
+  const [a, b] = await world.pair(START);
+  world.write(
+    a,
+    `CREATE VIRTUAL TABLE f USING fts5 (v, content = t);
+    INSERT INTO f (f) VALUES ('rebuild');
+    CREATE TRIGGER d AFTER DELETE ON t BEGIN
+      INSERT INTO f (f, rowid, v) VALUES ('delete', OLD.id, OLD.v); END`,
+  );
+  await world.settle();
+  world.write(a, 'DELETE FROM t WHERE id = 1');
+  await world.converge();
+  assert.deepEqual(b.rows("SELECT rowid FROM f('a OR b')"), [[2]]);
+});

@@ -15,6 +15,16 @@ export function create(file: AppFile, { sql }: SchemaObject): void {
   if (sql !== null) file.run(sql);
 }
 
+/**
+ * Fills a new full-text index from its content table; does nothing to other objects. Deleting a row
+ * that it lacks would corrupt it: https://www.sqlite.org/fts5.html#external_content_table_pitfalls
+ */
+export function fillIndex(file: AppFile, { kind, name, sql }: SchemaObject): void {
+  if (kind !== 'virtual' || !/\busing\W+fts[45]\b/i.test(sql ?? '')) return;
+  // SQLite refuses when the index has no content.
+  file.attempt(() => file.exec(`INSERT INTO ${quoted(name)} (${quoted(name)}) VALUES ('rebuild')`));
+}
+
 /** Gives a table and its columns the names that they have in `target`. */
 export function rename(file: AppFile, { object, columns }: Tracked, target: Revision): void {
   const alter = `ALTER TABLE ${quoted(target.name)}`;

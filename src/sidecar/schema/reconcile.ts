@@ -6,7 +6,7 @@ import { quoted } from '../file/sql-text.ts';
 import { followSchema } from './capture.ts';
 import { keyColumns } from './columns.ts';
 import { bind, type Match, match } from './match.ts';
-import { create, rebuild, rename, reshape } from './migrate.ts';
+import { create, fillIndex, rebuild, rename, reshape } from './migrate.ts';
 import { dropSql, hasData, KINDS, type SchemaObject, type TablePatterns } from './objects.ts';
 import { needsReplacing, propose } from './propose.ts';
 import type { Revision } from './revision.ts';
@@ -125,6 +125,7 @@ export class Reconciliation {
         .map(({ tracked }) => foldName(tracked.object.name)),
     );
     this.#createMissing(old, parents);
+    for (const { slot, target } of steps) if (!this.failures.has(slot)) fillIndex(file, target);
   }
 
   /** Creates the objects that replace `old` ones, and those that belong to `parents`. */
