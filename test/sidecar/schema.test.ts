@@ -243,3 +243,13 @@ test('a full-text index that is added to a table with rows is filled on all node
   await world.converge();
   assert.deepEqual(b.rows("SELECT rowid FROM f('a OR b')"), [[2]]);
 });
+
+test('rows that a rebuild changes are sent when the definition stays the same', async () => {
+  await using world = await World.start();
+  const [a, b] = await world.pair(START);
+  world.write(a, 'ALTER TABLE t ADD w');
+  await world.settle();
+  world.write(b, rebuilt('id INTEGER PRIMARY KEY, v, w', 'id, upper(v), w'));
+  await world.converge();
+  assert.equal(String(a.rows('SELECT v FROM t')), 'A,B');
+});

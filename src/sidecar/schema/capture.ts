@@ -28,6 +28,8 @@ export function followSchema(file: AppFile, patterns: TablePatterns): readonly n
   for (const { one } of changed) if (one.capture !== '') dropCapture(file, one.object.name);
   for (const [one, now] of pairs) one.object = now;
   for (const { one, names } of changed) {
+    // It has lost its triggers, so any row may have changed.
+    if (names.length === 0) one.scanFrom = 0;
     if (one.object.sql !== null) capture(file, one, names);
     one.capture = digestOf(file, one.object);
   }
