@@ -253,3 +253,13 @@ test('rows that a rebuild changes are sent when the definition stays the same', 
   await world.converge();
   assert.equal(String(a.rows('SELECT v FROM t')), 'A,B');
 });
+
+test('the expression of a partial unique index is not computed for other rows', async () => {
+  await using world = await World.start();
+  const [a, b] = await world.pair(
+    `${TABLE} CREATE UNIQUE INDEX u ON t (v ->> 0) WHERE json_valid(t.v)`,
+  );
+  world.write(a, "REPLACE INTO t VALUES (1, '[1]'), (2, 'text'), (3, '[1, 2]')");
+  await world.converge();
+  assert.deepEqual([b.rows('SELECT id FROM t').flat(), b.status.conflicts], [[2, 3], 0]);
+});

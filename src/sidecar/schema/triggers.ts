@@ -137,14 +137,27 @@ function uniqueConditions(file: AppFile, table: string, names: ReadonlySet<strin
   const columns = 'SELECT name, coll FROM pragma_index_xinfo(?) WHERE key';
   return file.all<[string, string]>(indexes, table).map(([index, sql]) => {
     const { items, rest } = listIn(sql);
+    const filter = unqualified(textBetween(sql, rest.slice(1)));
     const terms = file.all<[string | null, string]>(columns, index).map(([name, collation], at) => {
       const tokens = (items[at] ?? []).filter(({ text }) => !/^(?:asc|desc)$/i.test(text));
       const term = name === null ? textBetween(sql, tokens) : quoted(name);
-      return `(${term}) = (${ofNewRow(term, names)}) COLLATE ${quoted(collation)}`;
+      // An expression may fail for a row that is not in the index.
+      const value = name === null && filter !== '' ? `CASE WHEN ${filter} THEN ${term} END` : term;
+      return `(${term}) = (${ofNewRow(value, names)}) COLLATE ${quoted(collation)}`;
     });
-    if (rest.length > 0) terms.push(`(${textBetween(sql, rest.slice(1))})`);
+    if (filter !== '') terms.unshift(`(${filter})`);
     return terms.join(' AND ');
   });
+}
+
+/** An expression without the names of tables before its columns. */
+function unqualified(expression: string): string {
+  return tokensIn(expression).reduceRight((text, token, at, all) => {
+    const [dot, column] = [all[at + 1], all[at + 2]];
+    if (dot?.text !== '.' || column === undefined) return text;
+    const isNumber = [token, column].some((one) => /^\d/.test(one.text));
+    return isNumber ? text : `${text.slice(0, token.start)} ${text.slice(dot.end)}`;
+  }, expression);
 }
 
 /** An expression with `NEW.` before each column. */
