@@ -7,7 +7,7 @@ import { quoted } from '../file/sql-text.ts';
 import { keyColumns, readColumns } from './columns.ts';
 import { idOf, isIncluded, readObjects, type SchemaObject, type TablePatterns } from './objects.ts';
 import { forget, loadTracked, saveTracked, track, type Tracked } from './tracked.ts';
-import { captureSql, dropCapture, matchesKey, presentNames } from './triggers.ts';
+import { captureSql, dropCapture, matchesKey, presentColumns, presentTables } from './triggers.ts';
 
 /**
  * Brings the tracked objects, the triggers and the change log up to date with the schema of the
@@ -21,9 +21,10 @@ export function followSchema(file: AppFile, patterns: TablePatterns): readonly n
   }
   const objects = readObjects(file).filter((object) => isIncluded(object, patterns));
   const pairs = pairUp(file, objects);
+  const before = readDigests(file);
   const changed = pairs
-    .filter(([one, now]) => now.kind === 'table' && one.capture !== digestOf(file, now))
-    .map(([one]) => ({ one, names: presentNames(file, one.object.name)?.columns ?? [] }));
+    .filter(([one, now]) => now.kind === 'table' && one.capture !== before(now))
+    .map(([one]) => ({ one, names: presentColumns(file, one.object.name) }));
   // All are dropped first, because tables may have swapped their names.
   for (const { one } of changed) if (one.capture !== '') dropCapture(file, one.object.name);
   for (const [one, now] of pairs) one.object = now;
@@ -31,8 +32,9 @@ export function followSchema(file: AppFile, patterns: TablePatterns): readonly n
     // It has lost its triggers, so any row may have changed.
     if (names.length === 0) one.scanFrom = 0;
     if (one.object.sql !== null) capture(file, one, names);
-    one.capture = digestOf(file, one.object);
   }
+  const after = changed.length === 0 ? before : readDigests(file);
+  for (const { one } of changed) one.capture = after(one.object);
   for (const [one] of pairs) saveTracked(file, one);
   return changed.map(({ one }) => one.slot);
 }
@@ -42,8 +44,9 @@ function pairUp(file: AppFile, objects: readonly SchemaObject[]): [Tracked, Sche
   const isAwaited = (one: Tracked): boolean => one.object.sql === null && one.revision === 0;
   const all = loadTracked(file);
   const renamed = new Map<Tracked, string>();
+  const presentName = presentTables(file);
   for (const one of all.filter(({ capture }) => capture !== '')) {
-    const name = presentNames(file, one.object.name)?.table ?? one.object.name;
+    const name = presentName(one.object.name);
     const id = idOf({ kind: 'table', name });
     if (id !== idOf(one.object)) renamed.set(one, id);
   }
@@ -63,14 +66,18 @@ function pairUp(file: AppFile, objects: readonly SchemaObject[]): [Tracked, Sche
 }
 
 /**
- * Changes when a table needs new triggers. That includes a new trigger of the application: the
+ * A digest changes when its table needs new triggers, also for a trigger of the application: the
  * newest trigger fires first, and ours must log a row before another one can change it again.
  */
-function digestOf(file: AppFile, { name, sql }: SchemaObject): string {
-  if (sql === null) return '';
-  const select = `SELECT sql FROM sqlite_schema WHERE tbl_name = ? COLLATE NOCASE
-    AND sql NOT LIKE 'CREATE INDEX%' ORDER BY type, iif(type = 'trigger', rowid, name)`;
-  return hash('sha256', JSON.stringify(file.all(select, name)), 'base64');
+function readDigests(file: AppFile): (table: SchemaObject) => string {
+  // One query for all tables, because sqlite_schema has no index.
+  const select = `SELECT tbl_name, sql FROM sqlite_schema WHERE sql NOT LIKE 'CREATE INDEX%'
+    ORDER BY type, iif(type = 'trigger', rowid, name)`;
+  const tables = Map.groupBy(file.all<[string, string]>(select), ([table]) => foldName(table));
+  return ({ name, sql }) => {
+    const statements = tables.get(foldName(name))?.map((row) => row.slice(1)) ?? [];
+    return sql === null ? '' : hash('sha256', JSON.stringify(statements), 'base64');
+  };
 }
 
 /** `names`: what the old columns are called now. */

@@ -53,19 +53,20 @@ export function dropCapture(file: AppFile, name: string): void {
   file.exec(`DROP VIEW IF EXISTS ${quoted(log)}; DROP TABLE IF EXISTS ${replacedTable(name)}`);
 }
 
-/**
- * The present names of a captured table and of its columns, in lower case; null: its triggers are
- * gone. ALTER TABLE … RENAME writes the new names into the triggers.
- */
-export function presentNames(
-  file: AppFile,
-  name: string,
-): { readonly table: string; readonly columns: readonly string[] } | null {
-  const select = `SELECT tbl_name, sql FROM sqlite_schema WHERE type = 'trigger' AND name = ?`;
-  const [row] = file.all<[string, string]>(select, `${logNameOf(name)}_on_insert`);
-  if (row === undefined) return null;
-  const columns = tokensIn(row[1]).filter((_, at, all) => all[at - 2]?.text === 'NEW');
-  return { table: foldName(row[0]), columns: columns.map(wordOf) };
+/** Gives the present name of a captured table. ALTER TABLE … RENAME writes it into the triggers. */
+export function presentTables(file: AppFile): (name: string) => string {
+  const select = `SELECT name, tbl_name FROM sqlite_schema WHERE type = 'trigger'`;
+  const tables = new Map(file.all<[string, string]>(select));
+  return (name) => tables.get(`${logNameOf(name)}_on_insert`) ?? name;
+}
+
+/** The present names of a captured table's columns, in lower case; empty: its triggers are gone. */
+export function presentColumns(file: AppFile, name: string): readonly string[] {
+  const select = `SELECT sql FROM sqlite_schema WHERE type = 'trigger' AND name = ?`;
+  const [row] = file.all<[string]>(select, `${logNameOf(name)}_on_insert`);
+  return tokensIn(row?.[0] ?? '')
+    .filter((_, at, all) => all[at - 2]?.text === 'NEW')
+    .map(wordOf);
 }
 
 /** A condition that holds for the row whose primary key has these values. */
