@@ -220,14 +220,14 @@ export class Replicator {
     const { suspects, keyless, next } = scan(this.#file, table, position);
     if (suspects.length > 0 || next === null) {
       const isDone = await this.replica.merge((merge) => {
-        correct(this.#file, table, suspects, merge);
-        if (next === null)
-          saveTracked(
-            this.#file,
-            Object.assign(tracked, { hasOwnRows: false, needsResend: false }),
-          );
+        if (!correct(this.#file, table, suspects, merge)) tracked.missingRows = 'found';
+        else if (next === null)
+          Object.assign(tracked, { hasOwnRows: false, needsResend: false, missingRows: 'none' });
+        saveTracked(this.#file, tracked);
       });
-      if (!isDone) return true;
+      // The next comparison of the schemas stops the table.
+      if (tracked.missingRows === 'found') this.#mayLackRevisions = true;
+      if (!isDone || !this.isReady) return true;
     }
     if (keyless > 0)
       this.#options.warn(

@@ -97,6 +97,24 @@ for (const keep of ['cluster', 'local'] as const) {
     else assert.deepEqual(a.rows('SELECT count(*) FROM t INDEXED BY i'), [[3]]);
   });
 
+  test(`a table rebuilt with fewer rows stops, and resumes as the ${keep} one`, async () => {
+    await using world = await World.start();
+    const [a, b] = await world.pair(START);
+    for (const id of [7, 8]) {
+      const before = b.rows('SELECT id FROM t').flat();
+      world.write(a, `DROP TABLE t; ${TABLE} INSERT INTO t VALUES (${id}, 'new')`);
+      await world.settle();
+      assert.deepEqual(b.rows('SELECT id FROM t').flat(), before);
+      assert.match(a.status.stopped['t'] ?? '', /lacks rows/);
+      await resume(a, keep);
+      await world.converge();
+      assert.deepEqual(
+        b.rows('SELECT id FROM t').flat(),
+        keep === 'local' ? [id] : [...before, id],
+      );
+    }
+  });
+
   test(`schemas that differ stop only their table, which resumes as the ${keep} one`, async () => {
     await using world = await World.start();
     const [a, b] = await world.pair(`${START} CREATE TABLE other (id PRIMARY KEY)`);

@@ -61,16 +61,22 @@ export function scan(file: AppFile, table: Table, { phase, after }: ScanPosition
   return { suspects, keyless, next: null };
 }
 
-/** Sends those of `keys` whose rows still differ from their versions. The change log is empty. */
-export function correct(file: AppFile, table: Table, keys: readonly Key[], merge: Merge): void {
+/**
+ * Sends those of `keys` whose rows still differ from their versions. The change log is empty.
+ * False: a row is missing, and nobody has confirmed that this is intended.
+ */
+export function correct(file: AppFile, table: Table, keys: readonly Key[], merge: Merge): boolean {
   const isWaiting = `SELECT 1 FROM ${WAITING} WHERE slot = ? AND key = ?`;
   for (const key of keys) {
     const cells: readonly Cell[] | null = table.read(key);
     if (cells === null && file.number(isWaiting, table.tracked.slot, key) === 1) continue;
+    const isMissing = cells === null && table.version(key)?.isDeleted === false;
+    if (isMissing && table.tracked.missingRows !== 'confirmed') return false;
     const row = table.rowOf(key, cells, UNKNOWN_TIME);
     const time = timeToSend(table, row);
     if (time !== null) merge.publish(table, { ...row, time });
   }
+  return true;
 }
 
 /** Null: the cluster has the row as it is. */

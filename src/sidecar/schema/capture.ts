@@ -30,7 +30,7 @@ export function followSchema(file: AppFile, patterns: TablePatterns): readonly n
   for (const [one, now] of pairs) one.object = now;
   for (const { one, names } of changed) {
     // It has lost its triggers, so any row may have changed.
-    if (names.length === 0) one.scanFrom = 0;
+    if (names.length === 0) [one.scanFrom, one.missingRows] = [0, 'none'];
     if (one.object.sql !== null) capture(file, one, names);
   }
   const after = changed.length === 0 ? before : readDigests(file);

@@ -51,6 +51,8 @@ export class Reconciliation {
     const stopped = new Set<string>();
     for (const one of matches.sort(byKind)) {
       const { tracked } = one;
+      if (this.#resume[tracked.slot] === 'local' && tracked.missingRows === 'found')
+        tracked.missingRows = 'confirmed';
       const isWaiting = !hasData(tracked.object) && waitsFor(stopped, one);
       const isKept =
         this.#resume[tracked.slot] === 'local' && (one.isChanged || one.newer.length > 0);
@@ -88,7 +90,10 @@ export class Reconciliation {
     const { slot, object } = one.tracked;
     const failure = this.failures.get(slot);
     if (failure !== undefined) return `the cluster's definition cannot be applied here: ${failure}`;
-    if (!one.isChanged) return null;
+    if (!one.isChanged)
+      return one.tracked.missingRows === 'found'
+        ? 'it lacks rows that no DELETE has removed, as after a rebuild'
+        : null;
     if (object.sql === null) return hasData(object) ? 'it was dropped in this file' : null;
     const latest = one.history.at(-1);
     if (one.newer.length > 0) return `its definition differs from the cluster's: ${latest?.sql}`;
@@ -185,6 +190,7 @@ export class Reconciliation {
     this.#follow();
     const after = this.#tracked(slot);
     bind(after, target, 'name');
+    if (isForced) after.missingRows = 'none';
     saveTracked(file, { ...after, scanFrom: target.number });
     if (target.sql === null) forget(file, after);
     else if (isForced) {

@@ -31,6 +31,8 @@ export interface Tracked {
   hasOwnRows: boolean;
   /** The next scan sends every row, because the cluster is new or has other shards. */
   needsResend: boolean;
+  /** Rows that are gone without a logged delete. Other nodes delete them once confirmed. */
+  missingRows: 'none' | 'found' | 'confirmed';
   /** Why it is not replicated; null: it is. */
   stopped: string | null;
 }
@@ -50,7 +52,7 @@ export function saveTracked(file: AppFile, tracked: Tracked): void {
 
 /** Begins to track an object that has no triggers yet. */
 export function track(file: AppFile, object: SchemaObject): Tracked {
-  const tracked = {
+  const tracked: Tracked = {
     slot: file.number(`SELECT max(slot) FROM ${OBJECTS}`) + 1,
     object,
     columns: [],
@@ -60,6 +62,7 @@ export function track(file: AppFile, object: SchemaObject): Tracked {
     scanFrom: 0,
     hasOwnRows: false,
     needsResend: false,
+    missingRows: 'none',
     stopped: null,
   };
   saveTracked(file, tracked);
