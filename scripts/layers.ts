@@ -30,6 +30,8 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   changes: { imports: ['base', 'raft', 'result', 'sql', 'storage'] },
   // Listeners for nodes (`peer`) and clients (`serve`) use it; a node is given it (`host`, `db`).
   tls: { imports: ['base'] },
+  // Loads the gRPC packages, so other layers import it only when gRPC is asked for.
+  grpc: { imports: ['base'] },
   peer: { imports: ['base', 'raft', 'tls'] },
   // Writers of results read rows from the engine's heap through an interface of `result`.
   engine: { imports: ['base', 'result'] },
@@ -90,7 +92,18 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   // Statements (`command`) and result formats (`result`) are what a protocol asks `db` with. Hrana
   // tells texts with one statement from others (`sql`).
   serve: {
-    imports: ['base', 'trace', 'sql', 'tls', 'command', 'result', 'changes', 'db', 'access'],
+    imports: [
+      'base',
+      'trace',
+      'sql',
+      'tls',
+      'grpc',
+      'command',
+      'result',
+      'changes',
+      'db',
+      'access',
+    ],
   },
   // Makes requests of its own for the port of `api`.
   libsql: { imports: ['base', 'command', 'api'] },

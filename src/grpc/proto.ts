@@ -1,0 +1,41 @@
+import { fileURLToPath } from 'node:url';
+
+import { loadSync, type PackageDefinition, type ServiceDefinition } from '@grpc/proto-loader';
+
+import { assert } from '../base/assert.ts';
+
+/** Beside both `src` and `dist`. */
+const DIRECTORY = fileURLToPath(new URL('../../proto', import.meta.url));
+
+/** A service in a file of the package's directory `proto`. */
+export interface ServiceName {
+  /** Such as `resqlite/raft.proto`. */
+  readonly file: string;
+  /** Such as `proto_raft.Raft`. */
+  readonly name: string;
+}
+
+/**
+ * Reads files of the directory `proto`. In decoded messages, fields keep the names of the file,
+ * missing fields have their defaults (null for a message), 64-bit integers and enums are strings,
+ * and a `oneof` is a field with the name of the member that is set.
+ *
+ * @example
+ * const definitions = loadProtos(['resqlite/raft.proto']);
+ */
+export function loadProtos(files: readonly string[]): PackageDefinition {
+  const form = { keepCase: true, longs: String, enums: String, defaults: true, oneofs: true };
+  return loadSync([...files], { ...form, includeDirs: [DIRECTORY] });
+}
+
+/**
+ * The methods of a service, for a server or a client.
+ *
+ * @example
+ * const Client = makeClientConstructor(loadService(RAFT_SERVICE), RAFT_SERVICE.name);
+ */
+export function loadService({ file, name }: ServiceName): ServiceDefinition {
+  const service = loadProtos([file])[name];
+  assert(service !== undefined && !('format' in service), () => `${file} has no service ${name}`);
+  return service;
+}

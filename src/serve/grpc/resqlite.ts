@@ -1,0 +1,89 @@
+/** The two client services of ReSqlite (github.com/jervisfm/resqlite), over any database. */
+
+import { type handleUnaryCall, type ServerUnaryCall, status } from '@grpc/grpc-js';
+
+import { decodeText } from '../../base/bytes.ts';
+import { QuorliteError } from '../../base/errors.ts';
+import type { Logger } from '../../base/logger.ts';
+import type { Value } from '../../command/command.ts';
+import type { GrpcService } from '../../grpc/listener.ts';
+import type { ServiceName } from '../../grpc/proto.ts';
+import { NotLeaderError, statusOf } from './status.ts';
+
+/** Has `ClientCommand`. */
+export const RAFT_SERVICE: ServiceName = { file: 'resqlite/raft.proto', name: 'proto_raft.Raft' };
+
+const SQL_SERVICE = { file: 'resqlite/resqlite.proto', name: 'proto_resqlite.ReSqlite' };
+
+/** What a client of either service asks. */
+export interface ResqliteRequest {
+  /** `query` must not write. `any` comes from `SendSqlCommand`, which does not say. */
+  readonly kind: 'command' | 'query' | 'any';
+  /** One or more statements; never blank. */
+  readonly sql: string;
+  /** Empty: the default one. */
+  readonly database: string;
+  /** For its metadata and deadline. */
+  readonly call: ServerUnaryCall<unknown, unknown>;
+}
+
+/**
+ * Runs a request and resolves with its rows. It rejects with `NotLeaderError` on a follower, and
+ * with a `QuorliteError` of the code `sql` when a statement fails.
+ */
+export type ResqlitePort = (request: ResqliteRequest) => Promise<readonly (readonly Value[])[]>;
+
+/** The answer to `ClientCommand`; see `proto/resqlite/raft.proto`. */
+export interface ClientCommandResponse {
+  readonly responseStatus: status;
+  readonly newLeaderId: string;
+  readonly queryResponse: string;
+}
+
+/**
+ * `proto_raft.Raft` and `proto_resqlite.ReSqlite`.
+ *
+ * @example
+ * const services = resqliteServices(async ({ sql }) => rowsOf(sql), logger);
+ * const listener = await listenGrpc('localhost:50051', { services });
+ */
+export function resqliteServices(port: ResqlitePort, logger: Logger): GrpcService[] {
+  const run = async (request: ResqliteRequest): Promise<string> => {
+    if (request.sql.trim() === '')
+      throw new QuorliteError('invalid-request', 'the request has neither a command nor a query');
+    return (await port(request)).map((row) => `${row.map(textOf).join(' | ')}\n`).join('');
+  };
+  // ReSqlite's client reads the status from the response, and gives up when the call itself fails.
+  const ClientCommand: handleUnaryCall<
+    { command: string; query: string },
+    ClientCommandResponse
+  > = (call, answer) => {
+    const { command, query } = call.request;
+    const kind = command === '' ? 'query' : 'command';
+    run({ kind, sql: command === '' ? query : command, database: '', call }).then(
+      (text) => answer(null, { responseStatus: status.OK, newLeaderId: '', queryResponse: text }),
+      (error: unknown) => {
+        const { code, details } = statusOf(error, logger);
+        const newLeaderId = error instanceof NotLeaderError ? error.leader : '';
+        answer(null, { responseStatus: code, newLeaderId, queryResponse: details });
+      },
+    );
+  };
+  const SendSqlCommand: handleUnaryCall<{ dbName: string; query: string }, unknown> = (
+    call,
+    answer,
+  ) => {
+    run({ kind: 'any', sql: call.request.query, database: call.request.dbName, call }).then(
+      (response) => answer(null, { response }),
+      (error: unknown) => answer(statusOf(error, logger)),
+    );
+  };
+  return [
+    { ...RAFT_SERVICE, handlers: { ClientCommand } },
+    { ...SQL_SERVICE, handlers: { SendSqlCommand } },
+  ];
+}
+
+function textOf(value: Value): string {
+  return value instanceof Uint8Array ? decodeText(value) : String(value ?? '');
+}

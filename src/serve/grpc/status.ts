@@ -1,0 +1,73 @@
+import { Metadata, status, type StatusObject } from '@grpc/grpc-js';
+
+import { type ErrorCode, QuorliteError } from '../../base/errors.ts';
+import type { Address } from '../../base/ids.ts';
+import type { Logger } from '../../base/logger.ts';
+import { reportInternal } from '../internal-error.ts';
+
+/** Clients retry UNAVAILABLE, so only errors after which nothing was done have it. */
+const STATUS: Readonly<Record<ErrorCode, status>> = {
+  'invalid-request': status.INVALID_ARGUMENT,
+  forbidden: status.PERMISSION_DENIED,
+  'wrong-host': status.PERMISSION_DENIED,
+  unauthorized: status.UNAUTHENTICATED,
+  'too-large': status.RESOURCE_EXHAUSTED,
+  overloaded: status.RESOURCE_EXHAUSTED,
+  'disk-full': status.RESOURCE_EXHAUSTED,
+  'not-leader': status.FAILED_PRECONDITION,
+  membership: status.FAILED_PRECONDITION,
+  'no-leader': status.UNAVAILABLE,
+  superseded: status.UNAVAILABLE,
+  'stale-read': status.UNAVAILABLE,
+  stopping: status.UNAVAILABLE,
+  'not-ready': status.UNAVAILABLE,
+  'not-member': status.UNAVAILABLE,
+  diverged: status.UNAVAILABLE,
+  'no-data': status.UNAVAILABLE,
+  moved: status.UNAVAILABLE,
+  timeout: status.DEADLINE_EXCEEDED,
+  'unknown-outcome': status.UNKNOWN,
+  forgotten: status.UNKNOWN,
+  'transaction-ended': status.ABORTED,
+  sql: status.ABORTED,
+  'already-done': status.ALREADY_EXISTS,
+  'name-taken': status.ALREADY_EXISTS,
+  'not-kept': status.OUT_OF_RANGE,
+  'unknown-database': status.NOT_FOUND,
+  corrupt: status.DATA_LOSS,
+  'wrong-cluster': status.INTERNAL,
+  'wrong-incarnation': status.INTERNAL,
+  'wrong-version': status.INTERNAL,
+  locked: status.INTERNAL,
+  address: status.INTERNAL,
+  disk: status.INTERNAL,
+  configuration: status.INTERNAL,
+};
+
+/** A message travels in a trailer, percent-encoded, and many clients take 8 KiB of those. */
+const DETAILS_LENGTH_MAX = 800;
+
+/** This node does not lead, and has done nothing. */
+export class NotLeaderError extends QuorliteError {
+  /** The leader's gRPC address; empty when it is not known. */
+  readonly leader: Address;
+
+  constructor(leader: Address) {
+    const advice = leader === '' ? 'no leader with a gRPC address is known' : `use ${leader}`;
+    super('not-leader', `this node is not the leader: ${advice}`);
+    this.leader = leader;
+  }
+}
+
+/** The status of a call that failed with `error`. An unexpected error is logged, and not shown. */
+export function statusOf(error: unknown, logger: Logger): StatusObject {
+  const metadata = new Metadata();
+  if (!(error instanceof QuorliteError)) {
+    reportInternal(logger, error);
+    return { code: status.INTERNAL, details: "internal error: see the node's log", metadata };
+  }
+  metadata.set('quorlite-error', error.code);
+  if (error instanceof NotLeaderError) metadata.set('quorlite-leader', error.leader);
+  const details = error.message.slice(0, DETAILS_LENGTH_MAX).toWellFormed();
+  return { code: STATUS[error.code], details, metadata };
+}
