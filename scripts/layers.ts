@@ -119,7 +119,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     imports: ['base', 'sql', 'command', 'result', 'storage', 'changes', 'db', 'catalog', 'serve'],
   },
   // Puts a node together: the listener for clients (`serve`), backups (`archive`) and `discovery`
-  // are parts of it. Long results come from threads in pieces (`machine`).
+  // are parts of it.
   library: {
     imports: [
       'base',
@@ -127,7 +127,6 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'changes',
       'result',
       'access',
-      'machine',
       'host',
       'db',
       'catalog',

@@ -164,6 +164,11 @@ export class ByteWriter {
     return this.varint(bytes.length).raw(bytes);
   }
 
+  /** What `other` has written, as a `blob`. */
+  blobOf(other: ByteWriter): this {
+    return this.varint(other.#length).part(other.#bytes, 0, other.#length);
+  }
+
   /** A varint length in bytes and the UTF-8 text. */
   text(text: string): this {
     const worst = text.length * 3;

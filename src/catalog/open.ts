@@ -41,6 +41,7 @@ export async function openNode(
     peerAddress: node.peerAddress,
     entered: entered.promise,
     stopped: ended.promise,
+    grpcAddressOf: (id) => node.grpcAddressOf(id),
     turnTo: (way) => {
       node.turnTo(way);
     },

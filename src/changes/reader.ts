@@ -27,17 +27,19 @@ export interface ChangedRow {
 
 /**
  * What `ChangesWriter` wrote, item by item; null stands for the end of a transaction. Integers are
- * numbers where that is exact, else bigints.
+ * numbers where that is exact, else bigints; with `bigints` they all are.
  *
  * Stops at what is malformed, and so does a version that this build does not know: `isWhole` tells.
  */
 export class ChangesReader {
   readonly #reader: ByteReader;
+  readonly #bigints: boolean;
   readonly #tables: ChangedTable[] = [];
   /** False: no item says that the schema was changed. */
   readonly mayChangeSchema: boolean;
 
-  constructor(bytes: Uint8Array) {
+  constructor(bytes: Uint8Array, bigints = false) {
+    this.#bigints = bigints;
     this.#reader = new ByteReader(bytes);
     if (this.#reader.u8() !== CHANGES_VERSION) this.#reader.fail();
     this.mayChangeSchema = (this.#reader.u8() & FLAG.schema) !== 0;
@@ -82,7 +84,7 @@ export class ChangesReader {
 
   #row({ columns }: ChangedTable): ChangedRow {
     const rowid = this.#rowid();
-    return { rowid, values: columns.map(() => readTypedValue(this.#reader, false)) };
+    return { rowid, values: columns.map(() => readTypedValue(this.#reader, this.#bigints)) };
   }
 
   #after({ values }: ChangedRow): ChangedRow {
@@ -94,12 +96,12 @@ export class ChangesReader {
         if (column > 0) this.#reader.fail();
         return { rowid, values: changed };
       }
-      changed[column - 1] = readTypedValue(this.#reader, false);
+      changed[column - 1] = readTypedValue(this.#reader, this.#bigints);
     }
   }
 
   #rowid(): number | bigint {
-    const value = readTypedValue(this.#reader, false);
+    const value = readTypedValue(this.#reader, this.#bigints);
     if (typeof value === 'number' || typeof value === 'bigint') return value;
     this.#reader.fail();
     return 0;

@@ -28,11 +28,13 @@ interface Position {
 export class TransactionReader {
   readonly #wants: (change: Change) => boolean;
   readonly #start: Position;
+  readonly #bigints: boolean;
   #changes: Change[] = [];
   #isInTransaction = false;
 
   /** `start`: from `parsePosition`. What `wants` does not is left out. */
-  constructor(start: Position, wants: (change: Change) => boolean) {
+  constructor(start: Position, wants: (change: Change) => boolean, bigints = false) {
+    this.#bigints = bigints;
     this.#start = start;
     this.#wants = wants;
   }
@@ -47,7 +49,7 @@ export class TransactionReader {
     const known = index === this.#start.index ? this.#start.count : 0;
     let count = 0;
     let last: readonly Change[] | null = null;
-    for (const change of new ChangesReader(bytes).items()) {
+    for (const change of new ChangesReader(bytes, this.#bigints).items()) {
       if (last !== null && last.length > 0)
         yield { id: `${index}.${count}`, timeMs, changes: last };
       last = null;

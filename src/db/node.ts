@@ -23,6 +23,8 @@ export interface NodeOptions extends Participation {
   readonly peerAdvertise: Address | null;
   /** What clients are told; empty when there is no server for them. */
   readonly clientAddress: Address;
+  /** What clients of gRPC are told; missing: there is no server for them. */
+  readonly grpcAddress?: Address | undefined;
   /** Peer addresses of other nodes: to bootstrap with, or to join through. */
   readonly join: readonly Address[];
   /** Bootstrap once this many new nodes, with this one, see each other; 0: join, or be alone. */
@@ -81,6 +83,8 @@ export interface RunningNode {
   readonly entered: Promise<void>;
   /** Resolves when the node has stopped by itself, with the reason; never rejects. */
   readonly stopped: Promise<Error | null>;
+  /** Asks another node where it serves gRPC; empty when it does not, or does not answer. */
+  grpcAddressOf(id: NodeId): Promise<Address>;
   /** Where the other nodes are from now on. */
   turnTo(way: WayIn): void;
   /**

@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs';
 
 import { must } from '../base/assert.ts';
+import { decodeText, encodeText, NO_BYTES } from '../base/bytes.ts';
 import type { Address, GroupId, Incarnation, NodeId } from '../base/ids.ts';
 import { VERSION } from '../base/version.ts';
 import { type DatabaseLimits, DEFAULT_SETTINGS } from '../command/database-settings.ts';
@@ -19,6 +20,7 @@ import { SharedSqlite } from '../machine/shared-sqlite.ts';
 import { ThreadPlaces } from '../machine/thread-places.ts';
 import type { Member } from '../raft/config.ts';
 import type { Index } from '../raft/entry.ts';
+import { TOPIC } from '../replica/topics.ts';
 import { Changes } from './changes.ts';
 import type { DatabaseGate } from './database-gate.ts';
 import { decodeError } from './forward.ts';
@@ -69,6 +71,9 @@ export class DatabaseNode {
     this.#node = node;
     this.#machines = machines;
     this.#places = places;
+    node.calls.handle(CLUSTER_GROUP, TOPIC.grpcAddress, (_from, _body, answer) => {
+      answer(null, encodeText(options.grpcAddress ?? ''));
+    });
   }
 
   /**
@@ -132,6 +137,20 @@ export class DatabaseNode {
 
   get peerAddress(): Address {
     return this.#node.host.self.peerAddress;
+  }
+
+  /** Asks another node where it serves gRPC; empty when it does not, or does not answer. */
+  grpcAddressOf(id: NodeId): Promise<Address> {
+    const question = { group: CLUSTER_GROUP, topic: TOPIC.grpcAddress, body: NO_BYTES };
+    return new Promise((resolve) => {
+      this.#node.calls.call(
+        id,
+        { ...question, timeoutMs: this.#options.electionTimeoutMs },
+        (result) => {
+          resolve(result.ok ? decodeText(result.body) : '');
+        },
+      );
+    });
   }
 
   /** Who founds a new group. */

@@ -29,7 +29,8 @@ export function loadProtos(files: readonly string[]): PackageDefinition {
 }
 
 /**
- * The methods of a service, for a server or a client.
+ * The methods of a service, for a server or a client. A server may respond with an encoded
+ * message instead of an object.
  *
  * @example
  * const Client = makeClientConstructor(loadService(RAFT_SERVICE), RAFT_SERVICE.name);
@@ -37,5 +38,12 @@ export function loadProtos(files: readonly string[]): PackageDefinition {
 export function loadService({ file, name }: ServiceName): ServiceDefinition {
   const service = loadProtos([file])[name];
   assert(service !== undefined && !('format' in service), () => `${file} has no service ${name}`);
+  for (const method of Object.values(service)) {
+    const encode = method.responseSerialize;
+    method.responseSerialize = (message) =>
+      message instanceof Uint8Array
+        ? Buffer.from(message.buffer, message.byteOffset, message.length)
+        : encode(message);
+  }
   return service;
 }

@@ -2,6 +2,7 @@ import { isLoopback, isWildcard } from '../base/address.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { Address } from '../base/ids.ts';
 import type { ServerTlsSettings } from '../tls/settings.ts';
+import type { GrpcSettings } from './servers.ts';
 import type { NodeSettings } from './start-node.ts';
 
 /** What the user calls the options that an error names. */
@@ -15,6 +16,8 @@ export interface OptionNames {
   readonly electionTimeout: string;
   readonly httpVerifyClient: string;
   readonly peerVerifyClient: string;
+  /** The options of the gRPC server that are named differently from those of HTTP. */
+  readonly grpc?: Partial<OptionNames>;
 }
 
 /**
@@ -24,24 +27,15 @@ export interface OptionNames {
  * @throws {QuorliteError} `configuration`, with what to do
  */
 export function checkSettings(settings: NodeSettings, names: OptionNames, isTrusted = false): void {
-  const { http, peerAddress, peerAdvertise, tls } = settings;
-  needVerifyClient(http?.tls ?? null, names.httpVerifyClient);
+  const { http, grpc, peerAddress, peerAdvertise, tls } = settings;
   needVerifyClient(tls, names.peerVerifyClient);
   if (settings.role !== 'voter' && settings.bootstrapExpect > 0) {
     throw wrong(
       `Cannot found a cluster as ${settings.role}: let voters found it, and this node join them`,
     );
   }
-  if (http !== null) {
-    needAdvertise(http.listen, http.advertise, names.httpAdvertise);
-    const knows = settings.auth !== null || http.tls?.verifyClient === true;
-    if (!isLoopback(http.listen) && !knows && !http.allowAnonymous)
-      throw wrong(
-        `Cannot listen for clients on ${http.listen}: whoever reaches it could read and change ` +
-          `everything. Give a file with users as ${names.auth}, or say with ` +
-          `${names.allowAnonymous} that something else protects the node, such as a firewall`,
-      );
-  }
+  if (http !== null) checkServer(http, settings, names);
+  if (grpc !== undefined) checkServer(grpc, settings, { ...names, ...names.grpc });
   if (peerAddress !== null) {
     needAdvertise(peerAddress, peerAdvertise, names.peerAdvertise);
     const isOpen = !provesNodes(settings) && !isTrusted;
@@ -72,6 +66,18 @@ export function checkSettings(settings: NodeSettings, names: OptionNames, isTrus
  */
 export function provesNodes({ clusterSecret, tls }: NodeSettings): boolean {
   return clusterSecret !== null || (tls?.verifyClient === true && tls.ca !== null);
+}
+
+function checkServer(server: GrpcSettings, { auth }: NodeSettings, names: OptionNames): void {
+  needVerifyClient(server.tls, names.httpVerifyClient);
+  needAdvertise(server.listen, server.advertise, names.httpAdvertise);
+  const knows = auth !== null || server.tls?.verifyClient === true;
+  if (isLoopback(server.listen) || knows || server.allowAnonymous) return;
+  throw wrong(
+    `Cannot listen for clients on ${server.listen}: whoever reaches it could read and change ` +
+      `everything. Give a file with users as ${names.auth}, or say with ` +
+      `${names.allowAnonymous} that something else protects the node, such as a firewall`,
+  );
 }
 
 function needVerifyClient(tls: ServerTlsSettings | null, name: string): void {

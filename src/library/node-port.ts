@@ -10,8 +10,8 @@ import type { HistoryPart } from '../changes/history-files.ts';
 import type { Work } from '../command/command.ts';
 import type { Database } from '../db/database.ts';
 import type { Databases as NodeDatabases } from '../db/databases.ts';
+import { queryInPieces } from '../db/pieces.ts';
 import { NO_BOUNDS, type ReadRequest, type Reply } from '../db/request.ts';
-import { makeChannel, receivePieces } from '../machine/piece-channel.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../result/format.ts';
 import { PieceReader, readTyped } from '../result/typed-reader.ts';
 import { CLUSTER_MS, clusterOf, databasesOf, usersOf } from './cluster.ts';
@@ -80,12 +80,10 @@ export class NodePort implements Port {
     ]);
     const level = question.level === 'none' ? 'none' : 'linearizable';
     const database = await this.#find();
-    const channel = makeChannel();
     const request = this.#readOf({ ...question, level, signal });
-    const last = database.query({ ...request, channel }).then(({ body }) => body);
     const pieces = new PieceReader(question.bigints);
     try {
-      for await (const piece of receivePieces(channel, last)) yield pieces.read(piece);
+      for await (const piece of queryInPieces(database, request)) yield pieces.read(piece);
     } catch (error) {
       question.signal?.throwIfAborted();
       throw error;

@@ -21,7 +21,8 @@ import {
 import { checkSettings, type OptionNames } from './check.ts';
 import { NODE_DEFAULTS } from './defaults.ts';
 import { NodePort } from './node-port.ts';
-import { type HttpSettings, type NodeSettings, type StartedNode, startNode } from './start-node.ts';
+import type { GrpcSettings, HttpSettings } from './servers.ts';
+import { type NodeSettings, type StartedNode, startNode } from './start-node.ts';
 
 /** What only some nodes need to say. Addresses are `host:port`; times are milliseconds. */
 export interface OpenOptions extends Partial<Defaults> {
@@ -71,7 +72,16 @@ export interface OpenOptions extends Partial<Defaults> {
     readonly tls?: TlsOptions<ServerTlsSettings>;
   } & Partial<Omit<HttpSettings, 'tls'>>;
 
-  /** File with users who may use `http`, in rqlite's format: see docs/security.md. */
+  /**
+   * Serves the database over gRPC, with or without `http`. Except for the addresses, what is
+   * missing is the same as in `http`. See docs/grpc.md.
+   */
+  readonly grpc?: {
+    readonly listen: Address;
+    readonly tls?: TlsOptions<ServerTlsSettings>;
+  } & Partial<Omit<GrpcSettings, 'tls'>>;
+
+  /** File with users who may use `http` and `grpc`, in rqlite's format: see docs/security.md. */
   readonly auth?: string;
 
   /**
@@ -116,6 +126,11 @@ const NAMES: OptionNames = {
   allowAnonymous: 'http.allowAnonymous',
   httpVerifyClient: 'http.tls.verifyClient',
   peerVerifyClient: 'tls.verifyClient',
+  grpc: {
+    httpAdvertise: 'grpc.advertise',
+    allowAnonymous: 'grpc.allowAnonymous',
+    httpVerifyClient: 'grpc.tls.verifyClient',
+  },
 };
 
 /**
@@ -172,7 +187,7 @@ async function ready(node: StartedNode): Promise<void> {
 }
 
 function settingsOf(options: OpenOptions): NodeSettings {
-  const { directory, listen = null, peers = [], join = [], http } = options;
+  const { directory, listen = null, peers = [], join = [], http, grpc } = options;
   const self = options.advertise ?? listen;
   if (self === null && peers.length + join.length > 0) {
     const text = 'Cannot be one of several nodes: they have to reach this one; give it listen';
@@ -198,19 +213,21 @@ function settingsOf(options: OpenOptions): NodeSettings {
     leavesOnStop: false,
     syncDelayMs: 0,
     logger: options.logger ?? silentLogger,
-    http:
-      http === undefined
-        ? null
-        : {
-            advertise: null,
-            allowHosts: [],
-            allowOrigin: null,
-            allowAnonymous: false,
-            writeQueue: DEFAULT_WRITE_QUEUE,
-            bodyBytesMax: DEFAULT_HTTP_LIMITS.bodyBytesMax,
-            ...http,
-            tls: http.tls === undefined ? null : completeTls(http.tls),
-          },
+    http: http === undefined ? null : completeServer(http),
+    grpc: grpc && completeServer({ ...http, advertise: null, ...grpc }),
+  };
+}
+
+function completeServer(server: NonNullable<OpenOptions['http']>): HttpSettings {
+  return {
+    advertise: null,
+    allowHosts: [],
+    allowOrigin: null,
+    allowAnonymous: false,
+    writeQueue: DEFAULT_WRITE_QUEUE,
+    bodyBytesMax: DEFAULT_HTTP_LIMITS.bodyBytesMax,
+    ...server,
+    tls: server.tls === undefined ? null : completeTls(server.tls),
   };
 }
 

@@ -3,11 +3,9 @@ import type { UserDirectory } from '../access/directory.ts';
 import { isHashed } from '../access/password.ts';
 import { Users } from '../access/users.ts';
 import { Archive } from '../archive/archive.ts';
-import { clientUrl, parseAddress, secureClientAddress } from '../base/address.ts';
+import { clientUrl } from '../base/address.ts';
 import { messageOf, QuorliteError } from '../base/errors.ts';
 import type { Address } from '../base/ids.ts';
-import { VERSION } from '../base/version.ts';
-import type { NodeDatabases } from '../catalog/databases.ts';
 import { makeDatabases, openNode } from '../catalog/open.ts';
 import type { NodeOptions, RunningNode } from '../db/node.ts';
 import type { BackupCounts } from '../db/report.ts';
@@ -15,46 +13,21 @@ import type { Discovery } from '../discovery/discovery.ts';
 import { type DiscoveryOptions, parseDiscovery } from '../discovery/parse.ts';
 import { keepReporting } from '../discovery/reporting.ts';
 import { PLAIN_PARTICIPATION } from '../host/participation.ts';
-import {
-  DEFAULT_HTTP_LIMITS,
-  HttpServer,
-  type HttpServerOptions,
-  type WriteQueueOptions,
-} from '../serve/server.ts';
 import type { Sidecar } from '../sidecar/sidecar.ts';
 import { readCdcConfig } from '../sinks/cdc-config.ts';
 import { Sinks } from '../sinks/sinks.ts';
-import { HTTP_PROTOCOLS, TlsAcceptor } from '../tls/acceptor.ts';
-import { CredentialStore } from '../tls/credentials.ts';
 import { PeerTls } from '../tls/peers.ts';
-import type { PeerTlsSettings, ServerTlsSettings } from '../tls/settings.ts';
+import type { PeerTlsSettings } from '../tls/settings.ts';
 import { provesNodes } from './check.ts';
 import { guide } from './guide.ts';
 import { guardOf } from './join-guard.ts';
-import { connectionsPossible } from './open-files.ts';
-
-/** A server for clients over HTTP. */
-export interface HttpSettings {
-  readonly listen: Address;
-  /** What clients and other nodes are told; null: the same, as bound. */
-  readonly advertise: Address | null;
-  /** Further names that clients know this node by. */
-  readonly allowHosts: readonly string[];
-  /** The web page that may use this node; `*`: all may; null: none. */
-  readonly allowOrigin: string | null;
-  /** The largest request. */
-  readonly bodyBytesMax: number;
-  /** Other machines reach it, and whoever asks may do everything: something else protects it. */
-  readonly allowAnonymous: boolean;
-  readonly writeQueue: WriteQueueOptions;
-  /** Null: connections are not encrypted. */
-  readonly tls: ServerTlsSettings | null;
-}
+import { type GrpcSettings, type HttpSettings, type Servers, startServers } from './servers.ts';
 
 /** A node, and the server in front of it; null: only this process uses it. */
 export interface NodeSettings extends Omit<
   NodeOptions,
   | 'clientAddress'
+  | 'grpcAddress'
   | 'initialFile'
   | 'peerTls'
   | 'isGuided'
@@ -63,6 +36,8 @@ export interface NodeSettings extends Omit<
   | 'showChanges'
 > {
   readonly http: HttpSettings | null;
+  /** Missing: gRPC is off, and its packages are not loaded. */
+  readonly grpc?: GrpcSettings | undefined;
   /** File with users that only this node has, in rqlite's format; null: there is none. */
   readonly auth: string | null;
   /** Between nodes; null: connections are not encrypted. */
@@ -99,7 +74,7 @@ export interface StartedNode extends RunningNode {
  * @throws {QuorliteError} as `openNode`, and `configuration` when a certificate cannot be used
  */
 export async function startNode(settings: NodeSettings): Promise<StartedNode> {
-  const { http, logger, auth, sidecar } = settings;
+  const { logger, auth, sidecar } = settings;
   const users = new Users(auth === null ? [] : readAuthFile(auth));
   const archive = new Archive(settings, process.env);
   const { cdcConfig, directory } = settings;
@@ -122,21 +97,18 @@ export async function startNode(settings: NodeSettings): Promise<StartedNode> {
     backupCounts,
     writeMetrics: sidecar?.writeMetrics.bind(sidecar),
   };
-  const server = http === null ? null : makeServer(http, parts);
   const peerTls = settings.tls === null ? null : new PeerTls(settings.tls, logger);
-  if (http !== null) await server?.listen(http.listen);
-  const known = (address: Address): Address =>
-    (http?.tls ?? null) === null ? address : secureClientAddress(address);
-  const httpUrl = server === null ? null : clientUrl(known(server.address));
-  const clientAddress = server === null ? '' : known(http?.advertise ?? server.address);
-  const dismissClients = async (): Promise<void> => server?.stop(0);
   let node: RunningNode;
+  // A request learns of a leader only after the node is open.
+  const server = await startServers(settings, parts, (id) => node.grpcAddressOf(id));
+  const { httpUrl, clientAddress, grpcAddress } = server;
   try {
     const { initialFile } = archive;
     const joinAs = credentialsOf(settings.joinAs, users);
     const mayJoin = provesNodes(settings) ? PLAIN_PARTICIPATION.mayJoin : guardOf(users);
     const given = {
       ...settings,
+      grpcAddress,
       joinAs,
       mayJoin,
       isGuided: discovery !== null,
@@ -145,7 +117,7 @@ export async function startNode(settings: NodeSettings): Promise<StartedNode> {
     };
     node = await openNode({ ...given, initialFile, clientAddress, peerTls }, databases);
   } catch (error) {
-    await dismissClients();
+    await server.stop(0);
     throw error;
   }
   const services = { server, archive, sinks, discovery, clientAddress };
@@ -154,7 +126,7 @@ export async function startNode(settings: NodeSettings): Promise<StartedNode> {
 
 /** What runs beside a node. */
 interface Services {
-  readonly server: HttpServer | null;
+  readonly server: Servers;
   readonly archive: Archive;
   readonly sinks: Sinks;
   readonly discovery: Discovery | null;
@@ -169,7 +141,7 @@ function runServices(
   const { logger, sidecar } = settings;
   let failure: Error | null = null;
   const stopped = node.stopped.then(async (reason) => {
-    await server?.stop(0);
+    await server.stop(0);
     // A crash has cut its leaving off, or it was away for too long.
     const isRemoved = reason instanceof QuorliteError && reason.code === 'not-member';
     if (isRemoved && settings.leavesOnStop) await leaveCluster(node, logger);
@@ -244,53 +216,16 @@ function credentialsOf(joinAs: string | null, users: Users): string | null {
   );
 }
 
-function makeServer(
-  http: HttpSettings,
-  parts: Pick<
-    HttpServerOptions,
-    'users' | 'logger' | 'sections' | 'backupCounts' | 'writeMetrics'
-  > & {
-    readonly databases: NodeDatabases;
-  },
-): HttpServer {
-  const { listen, advertise, allowHosts, allowOrigin, bodyBytesMax, writeQueue, tls } = http;
-  const own = [listen, advertise ?? listen].map((address) => parseAddress(address)?.host ?? '');
-  return new HttpServer({
-    ...parts,
-    directory: parts.databases.users,
-    version: VERSION,
-    hosts: own.concat(allowHosts),
-    allowOrigin,
-    writeQueue,
-    tls: tls === null ? null : makeTls(tls, parts.logger),
-    limits: {
-      ...DEFAULT_HTTP_LIMITS,
-      bodyBytesMax,
-      connectionsMax: Math.min(DEFAULT_HTTP_LIMITS.connectionsMax, connectionsPossible()),
-      bodyBytesTotalMax: Math.max(DEFAULT_HTTP_LIMITS.bodyBytesTotalMax, bodyBytesMax),
-    },
-  });
-}
-
-function makeTls(settings: ServerTlsSettings, logger: NodeOptions['logger']): TlsAcceptor {
-  return new TlsAcceptor({
-    ...settings,
-    store: new CredentialStore(settings, logger),
-    protocols: HTTP_PROTOCOLS,
-    timeoutMs: DEFAULT_HTTP_LIMITS.headersTimeoutMs,
-  });
-}
-
 /**
  * Leaves so that clients notice little: `/readyz` says no and no connection is accepted any more,
  * another node takes over, what is under way is finished, and only then the node closes.
  */
 async function leave(
   node: RunningNode,
-  server: HttpServer | null,
+  server: Servers,
   { leavesOnStop, logger }: NodeSettings,
 ): Promise<void> {
-  const drained = server?.stop(GRACE_MS);
+  const drained = server.stop(GRACE_MS);
   try {
     const { role } = node.database.status();
     if (role === 'leader') await node.database.transferLeadership(null, HAND_OVER_MS);

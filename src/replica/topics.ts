@@ -17,6 +17,8 @@ export const TOPIC = {
   settle: 14,
   /** Call: let a group sleep. */
   sleep: 15,
+  /** Call: the address at which a node serves gRPC. */
+  grpcAddress: 16,
   /** Call: nothing; measures the round trip. */
   ping: 13,
   /** Call: a command to execute. */

@@ -94,10 +94,11 @@ const NOT_SECURE = { status: 400, text: 'this port speaks HTTPS: use a URL with 
 export class HttpServer {
   /** What there is, by path. */
   readonly routes: Readonly<Record<string, Route>>;
+  /** The gRPC server counts its requests here, too. */
+  readonly inFlight: InFlight;
   readonly #options: HttpServerOptions;
   readonly #server: Server;
   readonly #answers: Answers;
-  readonly #inFlight: InFlight;
   readonly #queues: WriteQueues;
   readonly #router: Router;
   readonly #turns: Turns;
@@ -127,7 +128,7 @@ export class HttpServer {
     this.#queues = new WriteQueues(options.writeQueue, logger);
     const inFlight = new InFlight(limits.inFlightMax);
     const gate = new Gate(options);
-    this.#inFlight = inFlight;
+    this.inFlight = inFlight;
     this.routes = tracedRoutes({
       ...new DataRoutes({ answers, inFlight, queues: this.#queues }).routes,
       ...clusterRoutes({ answers, logger, server: () => this.#status() }),
@@ -368,7 +369,7 @@ export class HttpServer {
       process: this.#process,
       server: () => ({
         connections: this.#turns.connections,
-        inFlight: this.#inFlight.count,
+        inFlight: this.inFlight.count,
         bodyBytes: this.#room.bytes,
         untakenBytes: this.#answers.untakenBytes,
       }),
@@ -387,7 +388,7 @@ export class HttpServer {
       asksUsers: this.#options.users.areAsked,
       startedAt: this.#startedAt,
       connections: this.#turns.connections,
-      inFlight: this.#inFlight.count,
+      inFlight: this.inFlight.count,
       queues: this.#queues.status,
     };
   }

@@ -56,6 +56,14 @@ type Mode =
 /** Answered by a step that cannot go on without the text that follows. */
 const NEEDS_MORE = -1;
 
+/** The statements of a whole script; the last one needs no semicolon. */
+export function splitScript(script: string): ScriptStatement[] {
+  const splitter = new StatementSplitter();
+  const complete = splitter.push(script);
+  const rest = splitter.finish();
+  return rest === null ? complete : [...complete, rest];
+}
+
 /** Takes a script in pieces of any size and gives its statements as they become complete. */
 export class StatementSplitter {
   #mode: Mode = 'token';

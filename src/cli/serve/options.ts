@@ -40,6 +40,8 @@ export interface ServeOptions {
   readonly httpAdvertise: Address | null;
   readonly httpAllowHost: readonly string[];
   readonly httpAllowOrigin: string | null;
+  readonly grpc: Address | null;
+  readonly grpcAdvertise: Address | null;
   readonly peer: Address;
   readonly peerAdvertise: Address | null;
   readonly join: readonly Address[];
@@ -116,6 +118,14 @@ export const serveOptions: OptionTable<ServeOptions> = {
   httpAllowOrigin: optional(text('origin'), {
     group: ADDRESSES,
     about: 'web page that may use this node, such as https://app.example.com; *: all may',
+  }),
+  grpc: optional(address(), {
+    group: ADDRESSES,
+    about: 'where gRPC clients connect, with the users, TLS and limits of --http',
+  }),
+  grpcAdvertise: optional(reachableAddress(), {
+    group: ADDRESSES,
+    about: 'what gRPC clients are told, when it is not --grpc',
   }),
   peer: option(address(), {
     group: ADDRESSES,

@@ -28,6 +28,7 @@ export const FLAGS: OptionNames = {
   allowAnonymous: '--allow-anonymous',
   httpVerifyClient: '--http-verify-client',
   peerVerifyClient: '--peer-verify-client',
+  grpc: { httpAdvertise: '--grpc-advertise' },
 };
 
 /** `quorlite serve`: resolves with the exit code once the node has stopped. */
@@ -107,17 +108,25 @@ export function settingsOf(options: ServeOptions, logger: Logger): NodeSettings 
     trailingBytes: options.trailingBytes,
     syncDelayMs: options.syncDelay,
     logger,
-    http: {
-      listen: options.http,
-      advertise: options.httpAdvertise,
-      allowHosts: options.httpAllowHost,
-      allowOrigin: options.httpAllowOrigin,
-      bodyBytesMax: options.maxBody,
-      allowAnonymous: options.allowAnonymous,
-      writeQueue: DEFAULT_WRITE_QUEUE,
-      tls: httpTlsOf(options),
-    },
+    ...serversOf(options),
   };
+}
+
+function serversOf(options: ServeOptions): Pick<NodeSettings, 'http' | 'grpc'> {
+  const http = {
+    listen: options.http,
+    advertise: options.httpAdvertise,
+    allowHosts: options.httpAllowHost,
+    allowOrigin: options.httpAllowOrigin,
+    bodyBytesMax: options.maxBody,
+    allowAnonymous: options.allowAnonymous,
+    writeQueue: DEFAULT_WRITE_QUEUE,
+    tls: httpTlsOf(options),
+  };
+  const { grpc: listen, grpcAdvertise: advertise } = options;
+  if (listen !== null) return { http, grpc: { ...http, listen, advertise } };
+  if (advertise === null) return { http };
+  throw new QuorliteError('configuration', 'Cannot use --grpc-advertise: give --grpc, too');
 }
 
 /** A node gets into a cluster by addresses, or by a service that knows them. */

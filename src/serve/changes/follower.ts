@@ -21,6 +21,8 @@ export interface Followed {
   readonly since: string;
   /** Empty: all. */
   readonly tables: readonly string[];
+  /** All integers are bigints, so that a number is always a REAL. */
+  readonly bigints?: boolean;
   /** What it may do by now. @throws {QuorliteError} `unauthorized` */
   readonly access: () => Access | Promise<Access>;
 }
@@ -53,7 +55,7 @@ export class Follower {
     this.#followed = followed;
     this.#start = start.index;
     this.#after = since === '' ? null : start.index - 1;
-    this.#transactions = new TransactionReader(start, wantsTables(tables));
+    this.#transactions = new TransactionReader(start, wantsTables(tables), followed.bigints);
   }
 
   /** Ends it: what `next` waits for is not wanted any more. */

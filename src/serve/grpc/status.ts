@@ -59,6 +59,17 @@ export class NotLeaderError extends QuorliteError {
   }
 }
 
+/** A statement failed. */
+export class SqlError extends QuorliteError {
+  /** Such as `SQLITE_CONSTRAINT_UNIQUE`; null: the error is not SQLite's. */
+  readonly sqliteCode: string | null;
+
+  constructor(message: string, sqliteCode: string | null) {
+    super('sql', message);
+    this.sqliteCode = sqliteCode;
+  }
+}
+
 /** The status of a call that failed with `error`. An unexpected error is logged, and not shown. */
 export function statusOf(error: unknown, logger: Logger): StatusObject {
   const metadata = new Metadata();
@@ -68,6 +79,8 @@ export function statusOf(error: unknown, logger: Logger): StatusObject {
   }
   metadata.set('quorlite-error', error.code);
   if (error instanceof NotLeaderError) metadata.set('quorlite-leader', error.leader);
+  if (error instanceof SqlError && error.sqliteCode !== null)
+    metadata.set('quorlite-sqlite-error', error.sqliteCode);
   const details = error.message.slice(0, DETAILS_LENGTH_MAX).toWellFormed();
   return { code: STATUS[error.code], details, metadata };
 }

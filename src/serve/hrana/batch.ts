@@ -2,7 +2,7 @@
 
 import type { Condition, Statement, Value } from '../../command/command.ts';
 import { CONDITION_DEPTH_MAX } from '../../command/limits.ts';
-import { StatementSplitter } from '../../sql/splitter.ts';
+import { splitScript } from '../../sql/splitter.ts';
 import { HranaError, malformed } from './error.ts';
 import { arrayOf, numberOf, objectOf, textOf } from './json.ts';
 import type { StoredTexts } from './stored-texts.ts';
@@ -65,10 +65,7 @@ export function readStatement(
 /** The only statement of `sql`. @throws {HranaError} when there is none, or more than one */
 export function oneStatement(sql: string): string {
   if (sql === last.sql) return last.statement;
-  const splitter = new StatementSplitter();
-  const complete = splitter.push(sql);
-  const rest = splitter.finish();
-  const statements = rest === null ? complete : [...complete, rest];
+  const statements = splitScript(sql);
   const [first] = statements;
   if (first === undefined) throw new HranaError('SQL_NO_STATEMENT', 'SQL has no statement');
   if (statements.length > 1)

@@ -58,7 +58,8 @@ export function readsOf(
 export interface Wish {
   /** The client may go on with a transaction that this leaves open. */
   readonly mayStayOpen: boolean;
-  readonly kind?: 'describe' | 'cursor';
+  /** `typed`: results for `readTyped`, from `ask`. */
+  readonly kind?: 'describe' | 'cursor' | 'typed';
 }
 
 /** A batch whose client may use some tables only; missing: it may use all of the database. */
@@ -103,6 +104,11 @@ export class Stream {
    * what follows would take place outside of it
    */
   async run(batch: Batch, wish: Wish): Promise<readonly HranaResult[]> {
+    return readHranaResults((await this.ask(batch, wish)).body);
+  }
+
+  /** The same as `run`, with the results still encoded. */
+  async ask(batch: Batch, wish: Wish): Promise<Reply> {
     if (this.#isClosed) throw new HranaError('STREAM_CLOSED', 'The stream is closed');
     const statements = batch.statements.map(withoutConcurrent);
     this.#number++;
@@ -115,10 +121,9 @@ export class Stream {
       checkPermissions(access, [isRead ? 'query' : 'execute'], name);
       const rights = access.rightsOn(name, isRead ? 'query' : 'execute');
       const judged = { ...batch, statements, ...(rights === undefined ? undefined : { rights }) };
-      const reply = await this.#options.inFlight.run(() =>
+      return await this.#options.inFlight.run(() =>
         isRead ? this.#query(judged, wish) : this.#execute(judged, wish),
       );
-      return readHranaResults(reply.body);
     } catch (cause) {
       const isOpen = this.#transaction !== null;
       if (isOpen || statements.some(mayBegin)) this.close();
@@ -169,7 +174,7 @@ export class Stream {
       ...(key === null ? undefined : { key: requestKey(key, work, part) }),
       work,
       timeoutMs: read.timeoutMs,
-      forward: true,
+      forward: read.forward,
       reader: read.reader,
     });
     this.#keep(reply, false);
@@ -194,7 +199,8 @@ function workOf(
   { statements, wantsRows: rows, isAtomic = false, rights }: JudgedBatch,
   { kind }: Wish,
 ): ReadRequest['work'] {
-  const protocol = kind === 'cursor' ? 'hrana-cursor' : 'hrana';
+  const hrana = kind === 'cursor' ? 'hrana-cursor' : 'hrana';
+  const protocol = kind === 'typed' ? kind : hrana;
   const format = formatToNumber({ ...PLAIN_FORMAT, protocol });
   const plain = { statements, transaction: isAtomic, rows, format };
   const work = rights === undefined ? plain : { ...plain, rights };

@@ -57,10 +57,10 @@ export type ParsedParameters =
   | { readonly parameters?: undefined; readonly error: string };
 
 /** rqlite's `defaultTimeout`. */
-const TIMEOUT_MS = 30_000;
+export const TIMEOUT_MS = 30_000;
 
 /** One hour: nobody waits for longer, and what is forgotten must end some time. */
-const TIMEOUT_MS_MAX = 3_600_000;
+export const TIMEOUT_MS_MAX = 3_600_000;
 
 /** A client sends few different query strings, except for the statement in `q`. */
 const REMEMBERED_MAX = 256;

@@ -1,0 +1,127 @@
+import { clientUrl, parseAddress, secureClientAddress } from '../base/address.ts';
+import type { Address, NodeId } from '../base/ids.ts';
+import type { Logger } from '../base/logger.ts';
+import { VERSION } from '../base/version.ts';
+import type { NodeDatabases } from '../catalog/databases.ts';
+import {
+  DEFAULT_HTTP_LIMITS,
+  HttpServer,
+  type HttpServerOptions,
+  type WriteQueueOptions,
+} from '../serve/server.ts';
+import { HTTP_PROTOCOLS, TlsAcceptor } from '../tls/acceptor.ts';
+import { CredentialStore } from '../tls/credentials.ts';
+import type { ServerTlsSettings } from '../tls/settings.ts';
+import { connectionsPossible } from './open-files.ts';
+
+/** A server for clients over HTTP. */
+export interface HttpSettings {
+  readonly listen: Address;
+  /** What clients and other nodes are told; null: the same, as bound. */
+  readonly advertise: Address | null;
+  /** Further names that clients know this node by. */
+  readonly allowHosts: readonly string[];
+  /** The web page that may use this node; `*`: all may; null: none. */
+  readonly allowOrigin: string | null;
+  /** The largest request. */
+  readonly bodyBytesMax: number;
+  /** Other machines reach it, and whoever asks may do everything: something else protects it. */
+  readonly allowAnonymous: boolean;
+  readonly writeQueue: WriteQueueOptions;
+  /** Null: connections are not encrypted. */
+  readonly tls: ServerTlsSettings | null;
+}
+
+/** A server for clients over gRPC. */
+export type GrpcSettings = Omit<HttpSettings, 'allowOrigin' | 'writeQueue'>;
+
+/** The servers of a node for its clients: none, HTTP, gRPC or both. */
+export interface Servers {
+  /** Null without HTTP. */
+  readonly httpUrl: string | null;
+  /** What others are told; each is empty without its server. */
+  readonly clientAddress: Address;
+  readonly grpcAddress: Address;
+  /** Refuses new requests, and waits at most `graceMs` for the others. */
+  stop(graceMs: number): Promise<void>;
+}
+
+type Parts = Pick<
+  HttpServerOptions,
+  'users' | 'logger' | 'sections' | 'backupCounts' | 'writeMetrics'
+> & {
+  readonly databases: NodeDatabases;
+};
+
+/**
+ * Listens for clients. `addressOf` finds the gRPC address of another node.
+ *
+ * @throws {QuorliteError} `address`, `configuration`; nothing listens then
+ */
+export async function startServers(
+  { http, grpc }: { readonly http: HttpSettings | null; readonly grpc?: GrpcSettings | undefined },
+  parts: Parts,
+  addressOf: (id: NodeId) => Promise<Address>,
+): Promise<Servers> {
+  // Two servers share the file descriptors of the process.
+  const connectionsMax = Math.ceil(connectionsPossible() / (http && grpc ? 2 : 1));
+  const { logger } = parts;
+  const common = { logger, connectionsMax };
+  let grpcAddress = '';
+  const server =
+    http &&
+    new HttpServer({
+      ...parts,
+      ...optionsOf(http, HTTP_PROTOCOLS, common),
+      sections: () => ({ ...parts.sections(), ...(grpc && { grpc: { addr: grpcAddress } }) }),
+      directory: parts.databases.users,
+      version: VERSION,
+      allowOrigin: http.allowOrigin,
+      writeQueue: http.writeQueue,
+    });
+  const running: Pick<Servers, 'stop'>[] = server === null ? [] : [server];
+  const stop = async (graceMs: number): Promise<void> => {
+    await Promise.all(running.map((each) => each.stop(graceMs)));
+  };
+  if (http !== null) await server?.listen(http.listen);
+  if (grpc !== undefined) {
+    try {
+      const { startGrpcServer } = await import('../serve/grpc/server.ts');
+      const inFlight = server?.inFlight ?? null;
+      const options = { ...parts, ...optionsOf(grpc, ['h2'], common), inFlight, addressOf };
+      const listener = await startGrpcServer(grpc.listen, options);
+      running.push(listener);
+      grpcAddress = grpc.advertise ?? listener.address;
+      logger.info?.('Serving gRPC', { address: listener.address });
+    } catch (error) {
+      await stop(0);
+      throw error;
+    }
+  }
+  const known = (address: Address): Address =>
+    (http?.tls ?? null) === null ? address : secureClientAddress(address);
+  const httpUrl = server === null ? null : clientUrl(known(server.address));
+  const clientAddress = server === null ? '' : known(http?.advertise ?? server.address);
+  return { httpUrl, clientAddress, grpcAddress, stop };
+}
+
+function optionsOf(
+  { listen, advertise, allowHosts, bodyBytesMax, tls }: GrpcSettings,
+  protocols: readonly string[],
+  { logger, connectionsMax }: { readonly logger: Logger; readonly connectionsMax: number },
+): Pick<HttpServerOptions, 'hosts' | 'tls' | 'limits'> {
+  const own = [listen, advertise ?? listen].map((address) => parseAddress(address)?.host ?? '');
+  const timeoutMs = DEFAULT_HTTP_LIMITS.headersTimeoutMs;
+  return {
+    hosts: own.concat(allowHosts),
+    tls:
+      tls &&
+      new TlsAcceptor({ ...tls, store: new CredentialStore(tls, logger), protocols, timeoutMs }),
+    limits: {
+      ...DEFAULT_HTTP_LIMITS,
+      bodyBytesMax,
+      connectionsMax: Math.min(DEFAULT_HTTP_LIMITS.connectionsMax, connectionsMax),
+      bodyBytesTotalMax: Math.max(DEFAULT_HTTP_LIMITS.bodyBytesTotalMax, bodyBytesMax),
+    },
+  };
+}

@@ -1,0 +1,79 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { type ClientHttp2Stream, connect, type IncomingHttpHeaders } from 'node:http2';
+import { after, test } from 'node:test';
+import { setImmediate as turn } from 'node:timers/promises';
+
+import { silentLogger } from '../../base/logger.ts';
+import { listenGrpc } from '../../grpc/listener.ts';
+import { BodyRoom } from '../http/body-room.ts';
+import { limitCalls } from './limits.ts';
+import { resqliteServices } from './resqlite.ts';
+
+const limits = { callsMax: 2, arriving: new BodyRoom(500_000), untaken: new BodyRoom(1_500_000) };
+const listener = await listenGrpc('127.0.0.1:0', {
+  services: resqliteServices(() => Promise.resolve([['x'.repeat(1_000_000)]]), silentLogger),
+  interceptors: [limitCalls(limits)],
+});
+const session = connect(`http://${listener.address}`);
+after(async () => {
+  session.destroy();
+  await listener.stop(0);
+});
+
+/** `{ query: 'q' }` in its frame. */
+const REQUEST = Buffer.from('0000000003120171', 'hex');
+
+function begin(fields: object = {}): ClientHttp2Stream {
+  const path = '/proto_raft.Raft/ClientCommand';
+  return session.request({
+    ':method': 'POST',
+    ':path': path,
+    'content-type': 'application/grpc',
+    ...fields,
+  });
+}
+
+async function refusalOf(stream: ClientHttp2Stream): Promise<string> {
+  const [fields] = (await once(stream.resume(), 'response')) as [IncomingHttpHeaders];
+  return decodeURI(String(fields['grpc-message']));
+}
+
+test('limitCalls() refuses an incomplete message for which there is no room', async () => {
+  const stream = begin();
+  stream.write(Buffer.concat([Buffer.from('0000200000', 'hex'), Buffer.alloc(1_000_000)]));
+  assert.match(await refusalOf(stream), /too many large messages/);
+  assert.equal(limits.arriving.bytes, 0);
+  while (!stream.closed) await turn();
+});
+
+test('limitCalls() refuses compressed messages', async () => {
+  assert.match(await refusalOf(begin({ 'grpc-encoding': 'gzip' }).end()), /turn compression off/);
+});
+
+test('limitCalls() drops a response when others that were not taken fill the room', async () => {
+  const slow = begin().end(REQUEST);
+  await once(slow, 'response');
+  assert.ok(limits.untaken.bytes > 0);
+  const dropped = Buffer.concat(await begin().end(REQUEST).toArray());
+  assert.ok(dropped.length < 1_000_000);
+  assert.ok(Buffer.concat(await slow.toArray()).length > 1_000_000);
+  while (limits.untaken.bytes > 0) await turn();
+});
+
+test('limitCalls() stops reading a stream whose client takes no responses', async () => {
+  const stream = begin({ ':path': '/grpc.reflection.v1.ServerReflection/ServerReflectionInfo' });
+  // `{ list_services }` with 16 KiB of text, which the response repeats.
+  const request = Buffer.concat([Buffer.from('00000040043a808001', 'hex'), Buffer.alloc(16_384)]);
+  stream.end(Buffer.concat(Array.from({ length: 60 }, () => request)));
+  // The connection carries several times as much meanwhile.
+  for (let count = 0; count < 5; count++) await begin().end(REQUEST).toArray();
+  assert.ok(stream.writableLength > 0);
+  assert.ok(Buffer.concat(await stream.toArray()).length > 60 * 16_384);
+});
+
+test('limitCalls() refuses a call when too many are open', async () => {
+  begin();
+  begin();
+  assert.match(await refusalOf(begin()), /too many calls are open \(limit 2\)/);
+});

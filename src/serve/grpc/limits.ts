@@ -1,0 +1,124 @@
+/**
+ * grpc-js limits one message, but neither the calls of all connections nor their bytes together.
+ * An interceptor only sees whole messages, so this one reads two private fields of the call. The
+ * version of grpc-js is pinned, and `limits.test.ts` fails when the fields change.
+ */
+
+import type { ServerHttp2Stream } from 'node:http2';
+
+import { ServerInterceptingCall, type ServerInterceptor, status } from '@grpc/grpc-js';
+
+import { QuorliteError } from '../../base/errors.ts';
+import { silentLogger } from '../../base/logger.ts';
+import { ArrivingBody, type BodyRoom } from '../http/body-room.ts';
+import { statusOf } from './status.ts';
+
+/** Limits of all calls together. */
+export interface CallLimits {
+  readonly callsMax: number;
+  /** For messages that have not arrived completely. */
+  readonly arriving: BodyRoom;
+  /** For responses that clients have not taken. */
+  readonly untaken: BodyRoom;
+}
+
+interface BaseCall {
+  readonly stream: ServerHttp2Stream;
+  readonly incomingEncoding: string;
+}
+
+/** Many small compressed messages could expand to more than any limit. */
+const COMPRESSED = {
+  code: status.UNIMPLEMENTED,
+  details: 'compressed messages are not supported: turn compression off',
+};
+
+/** Ends calls that exceed `limits`. It must be the first interceptor of its server. */
+export function limitCalls({ callsMax, arriving, untaken }: CallLimits): ServerInterceptor {
+  let calls = 0;
+  return (method, call) => {
+    const { stream, incomingEncoding } = call as unknown as BaseCall;
+    const refuse = (what: string): void => {
+      const error = new QuorliteError('overloaded', `too many ${what}, try again later`);
+      call.sendStatus(statusOf(error, silentLogger));
+    };
+    let hasBegun = false;
+    const request: ArrivingBody = new ArrivingBody(() => {
+      stream.removeAllListeners('data');
+      arriving.release(request);
+      // Only the end of the stream frees what has arrived. A refusal says that nothing was done.
+      if (hasBegun) stream.destroy();
+      else {
+        refuse('large messages are arriving');
+        stream.close();
+      }
+    });
+    const response: ArrivingBody = new ArrivingBody(() => {
+      untaken.release(response);
+      stream.destroy();
+    });
+    const begin = (): void => {
+      hasBegun = true;
+      arriving.release(request);
+    };
+    calls++;
+    stream.on('data', (bytes: Buffer) => {
+      if (!arriving.hold(request, bytes.length)) request.giveUp();
+    });
+    stream.on('drain', () => untaken.release(response));
+    stream.once('close', () => {
+      calls--;
+      arriving.release(request);
+      untaken.release(response);
+    });
+    return new ServerInterceptingCall(method.requestStream ? new AlternatingCall(call) : call, {
+      start: (start) => {
+        start({
+          onReceiveMetadata: (metadata, next) => {
+            if (calls > callsMax) refuse(`calls are open (limit ${callsMax})`);
+            else if (incomingEncoding === 'identity') next(metadata);
+            else call.sendStatus(COMPRESSED);
+          },
+          onReceiveMessage: (message, next) => {
+            if (method.requestStream) begin();
+            if (!stream.closed) next(message);
+          },
+          // A single request waits in memory for this.
+          onReceiveHalfClose: (next) => {
+            begin();
+            if (!stream.closed) next();
+          },
+        });
+      },
+      sendMessage: (message, next) => {
+        next(message);
+        untaken.release(response);
+        if (!stream.destroyed && !untaken.hold(response, stream.writableLength)) response.giveUp();
+      },
+    });
+  };
+}
+
+/**
+ * Reads the next request of a stream when the connection has taken the response to the last one.
+ * Without this, reflection queues responses without limit for a client that does not read.
+ */
+class AlternatingCall extends ServerInterceptingCall {
+  #owesResponse = false;
+  #wantsRequest = false;
+
+  override startRead(): void {
+    this.#wantsRequest = this.#owesResponse;
+    if (this.#owesResponse) return;
+    this.#owesResponse = true;
+    super.startRead();
+  }
+
+  override sendMessage(message: unknown, sent: () => void): void {
+    super.sendMessage(message, () => {
+      this.#owesResponse = false;
+      sent();
+      if (this.#wantsRequest) this.startRead();
+    });
+  }
+}

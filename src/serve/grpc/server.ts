@@ -1,0 +1,107 @@
+/** The gRPC server of a node. Import it lazily: it loads the gRPC packages. */
+
+import { setMaxListeners } from 'node:events';
+
+import { type Metadata, ServerInterceptingCall, type ServerInterceptor } from '@grpc/grpc-js';
+
+import { QuorliteError } from '../../base/errors.ts';
+import type { Address, NodeId } from '../../base/ids.ts';
+import type { Logger } from '../../base/logger.ts';
+import { WORK_BYTES_MAX } from '../../command/limits.ts';
+import type { Databases } from '../../db/databases.ts';
+import { type GrpcListener, type GrpcListenerOptions, listenGrpc } from '../../grpc/listener.ts';
+import type { TlsAcceptor } from '../../tls/acceptor.ts';
+import { Gate, type GateOptions } from '../gate.ts';
+import { BodyRoom } from '../http/body-room.ts';
+import type { HttpLimits } from '../http/limits.ts';
+import { InFlight } from '../in-flight.ts';
+import { checkMayUse, databaseIn, senderOf, type ServiceParts } from './call.ts';
+import { healthService } from './health.ts';
+import { limitCalls } from './limits.ts';
+import { resqlitePort } from './resqlite-port.ts';
+import { resqliteServices } from './resqlite.ts';
+import { SQL_SERVICE, sqlService } from './sql.ts';
+import { statusOf } from './status.ts';
+
+/** Open calls of all connections; as many as HTTP has connections. */
+const CALLS_MAX = 10_000;
+
+/** What the server is made of. */
+export interface GrpcServerOptions extends Omit<GateOptions, 'allowOrigin'> {
+  readonly databases: Databases;
+  readonly logger: Logger;
+  readonly limits: HttpLimits;
+  /** That of the HTTP server; null: there is none. */
+  readonly inFlight: InFlight | null;
+  /** Null: connections are not encrypted. */
+  readonly tls: TlsAcceptor | null;
+  /** The gRPC address of another node; empty when it is not known. */
+  readonly addressOf: (id: NodeId) => Promise<Address>;
+}
+
+/**
+ * Serves the databases of a node on `host:port`.
+ *
+ * @throws {QuorliteError} `address` when it cannot listen there
+ */
+export async function startGrpcServer(
+  address: Address,
+  options: GrpcServerOptions,
+): Promise<GrpcListener> {
+  const { databases, logger, limits, users, tls, addressOf } = options;
+  const ending = new AbortController();
+  setMaxListeners(CALLS_MAX, ending.signal);
+  const parts = {
+    databases,
+    logger,
+    gate: new Gate({ ...options, allowOrigin: null }),
+    inFlight: options.inFlight ?? new InFlight(limits.inFlightMax),
+    stopping: ending.signal,
+  };
+  const services = [sqlService(parts), ...resqliteServices(resqlitePort(parts, addressOf), logger)];
+  const names = services.map(({ name }) => name);
+  const limited = limitCalls({
+    callsMax: CALLS_MAX,
+    arriving: new BodyRoom(limits.bodyBytesTotalMax),
+    untaken: new BodyRoom(limits.untakenBytesMax),
+  });
+  const listener = await listenGrpc(address, {
+    services: [...services, healthService(parts, users, names)],
+    messageBytesMax: Math.min(limits.bodyBytesMax, WORK_BYTES_MAX),
+    connectionsMax: limits.connectionsMax,
+    interceptors: [limited, admitCalls(parts)],
+    secure: tls === null ? undefined : secureWith(tls, logger),
+  });
+  const stop = (graceMs: number): Promise<void> => {
+    ending.abort(new QuorliteError('stopping', 'this node is stopping: use another one'));
+    return listener.stop(graceMs);
+  };
+  return { address: listener.address, stop };
+}
+
+/** Every call passes the gate before its messages are read. */
+function admitCalls({ gate, logger }: ServiceParts): ServerInterceptor {
+  return ({ path }, call) => {
+    const admit = async (metadata: Metadata): Promise<Metadata> => {
+      const access = await gate.admit(senderOf(call.getHost(), metadata), false);
+      if (path.startsWith(`/${SQL_SERVICE.name}/`)) checkMayUse(access, databaseIn(metadata));
+      return metadata;
+    };
+    const onReceiveMetadata = (metadata: Metadata, next: (admitted: Metadata) => void): void => {
+      admit(metadata).then(next, (error: unknown) => call.sendStatus(statusOf(error, logger)));
+    };
+    return new ServerInterceptingCall(call, { start: (start) => start({ onReceiveMetadata }) });
+  };
+}
+
+function secureWith(tls: TlsAcceptor, logger: Logger): GrpcListenerOptions['secure'] {
+  return (socket, serve) => {
+    tls.accept(socket, (accepted) => {
+      const reason = accepted.kind === 'secure' ? accepted.problem : accepted.reason;
+      if (reason !== null) logger.debug?.('A client does not pass TLS', { reason });
+      if (accepted.kind === 'failed') return;
+      if (reason === null) serve(accepted.socket);
+      else accepted.socket.destroy();
+    });
+  };
+}

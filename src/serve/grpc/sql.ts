@@ -1,0 +1,145 @@
+import type { ServerDuplexStream, ServerUnaryCall, ServerWritableStream } from '@grpc/grpc-js';
+
+import { QuorliteError } from '../../base/errors.ts';
+import { queryInPieces } from '../../db/pieces.ts';
+import type { ReadRequest, Reply } from '../../db/request.ts';
+import type { GrpcService } from '../../grpc/listener.ts';
+import type { ServiceName } from '../../grpc/proto.ts';
+import { PieceReader } from '../../result/typed-reader.ts';
+import { checkReadsAll, Follower } from '../changes/follower.ts';
+import { checkPermissions } from '../gate.ts';
+import { Stream } from '../hrana/stream.ts';
+import { openCall, readOf, runOn, type ServiceParts, whenEnded } from './call.ts';
+import { encodeResults, encodeRows } from './encode.ts';
+import { streaming, unary } from './handlers.ts';
+import { changeMessage, type StatementMessage, statementOf, succeeded } from './messages.ts';
+
+/** The service of `sqlService`. */
+export const SQL_SERVICE: ServiceName = { file: 'quorlite/v1/sql.proto', name: 'quorlite.v1.Sql' };
+
+interface ExecuteRequest {
+  readonly statement: StatementMessage | null;
+}
+
+interface QueryRequest extends ExecuteRequest {
+  readonly allow_stale: boolean;
+  readonly max_staleness_ms: number;
+  readonly min_index: string;
+}
+
+interface TransactionRequest extends ExecuteRequest {
+  readonly read_only: boolean;
+}
+
+/** `quorlite.v1.Sql`; its `.proto` file says what each method promises. */
+export function sqlService(parts: ServiceParts): GrpcService {
+  const handlers = {
+    Execute: unary(parts, execute),
+    Query: streaming(parts, query),
+    Batch: unary(parts, batch),
+    Transaction: streaming(parts, transaction),
+    Changes: streaming(parts, changes),
+  };
+  return { ...SQL_SERVICE, handlers };
+}
+
+async function execute(
+  parts: ServiceParts,
+  call: ServerUnaryCall<ExecuteRequest, object>,
+): Promise<object> {
+  const opened = await openCall(parts, call);
+  checkPermissions(await opened.access(), ['execute'], opened.name);
+  const stream = new Stream(opened);
+  const results = await runOn(stream, [statementOf(call.request.statement)]);
+  return encodeResults([succeeded(results)], stream.seen.index);
+}
+
+async function* query(
+  parts: ServiceParts,
+  call: ServerWritableStream<QueryRequest, object>,
+): AsyncGenerator<object> {
+  const { request } = call;
+  const opened = await openCall(parts, call);
+  const read: ReadRequest = {
+    ...(await readOf(opened, statementOf(request.statement))),
+    level: request.allow_stale ? 'none' : 'linearizable',
+    freshnessMs: request.max_staleness_ms,
+    minIndex: Number(request.min_index),
+  };
+  const counted = (asked: ReadRequest): Promise<Reply> =>
+    parts.inFlight.run(() => opened.database.query(asked));
+  const pieces = new PieceReader(true);
+  let isFirst = true;
+  for await (const piece of queryInPieces({ query: counted }, read)) {
+    yield encodeRows(succeeded([pieces.read(piece)]), isFirst);
+    isFirst = false;
+  }
+}
+
+async function batch(
+  parts: ServiceParts,
+  call: ServerUnaryCall<{ statements: readonly StatementMessage[]; atomic: boolean }, object>,
+): Promise<object> {
+  const { statements, atomic: isAtomic } = call.request;
+  if (statements.length === 0)
+    throw new QuorliteError('invalid-request', 'the batch has no statements');
+  const stream = new Stream(await openCall(parts, call));
+  const results = await runOn(stream, statements.map(statementOf), { isAtomic });
+  if (isAtomic) succeeded(results);
+  return encodeResults(results, stream.seen.index);
+}
+
+async function* transaction(
+  parts: ServiceParts,
+  call: ServerDuplexStream<TransactionRequest, object>,
+): AsyncGenerator<object> {
+  const opened = await openCall(parts, call);
+  if (opened.key !== null) {
+    const text = 'Transaction takes no idempotency-key: use Batch with atomic';
+    throw new QuorliteError('invalid-request', text);
+  }
+  const stream = new Stream(opened);
+  const open = { mayStayOpen: true };
+  // A destroyed call could not send its status.
+  const requests = call.iterator({ destroyOnReturn: false }) as AsyncIterable<TransactionRequest>;
+  try {
+    for await (const request of requests) {
+      const statement = statementOf(request.statement);
+      if (stream.transaction === null) {
+        const sql = request.read_only ? 'BEGIN READONLY' : 'BEGIN IMMEDIATE';
+        succeeded(await runOn(stream, [{ sql, positional: [], named: [] }], open));
+      }
+      const result = succeeded(await runOn(stream, [statement], open));
+      yield encodeResults([result], stream.seen.index);
+      if (stream.transaction === null) return;
+    }
+    const text = 'the call ended without COMMIT: the transaction is rolled back';
+    throw new QuorliteError('transaction-ended', text);
+  } finally {
+    stream.close();
+  }
+}
+
+async function* changes(
+  parts: ServiceParts,
+  call: ServerWritableStream<{ since: string; tables: readonly string[] }, object>,
+): AsyncGenerator<object> {
+  const { stopping } = parts;
+  const opened = await openCall(parts, call);
+  checkReadsAll(await opened.access(), opened.name);
+  stopping.throwIfAborted();
+  const follower = new Follower({ ...opened, ...call.request, bigints: true });
+  const leave = (): void => follower.leave();
+  whenEnded(call, leave);
+  stopping.addEventListener('abort', leave);
+  try {
+    for (let news = await follower.next(0); news !== null; news = await follower.next()) {
+      for (const { id, timeMs, changes: changed } of news.transactions)
+        yield { id, time_ms: timeMs, changes: changed.map(changeMessage) };
+      if (news.transactions.length === 0 && news.id !== null) yield { id: news.id };
+    }
+  } finally {
+    stopping.removeEventListener('abort', leave);
+  }
+  stopping.throwIfAborted();
+}
