@@ -14,6 +14,7 @@ export function toDocument(options: Options, outcome: Outcome): string {
     plain,
     library,
     transactions,
+    files: outcome.files,
     sidecar: outcome.sidecar,
     failovers: Object.fromEntries(failovers),
     wrong,

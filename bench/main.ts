@@ -7,6 +7,7 @@ import { formatLibrary } from './library.ts';
 import { formatMachine } from './machine.ts';
 import { HELP, type Options, parseOptions } from './options.ts';
 import { formatFailovers, formatPlain, formatRows, problemsOf, verdictOf } from './report.ts';
+import { formatFiles, isTooSlow } from './resqlite.ts';
 import { type Outcome, runBenchmark } from './run.ts';
 import { formatTable } from './table.ts';
 import { formatTransactions } from './transactions/comparison.ts';
@@ -68,6 +69,7 @@ function print(outcome: Outcome): void {
   if (transactions.length > 0) {
     console.log(`\nTransactions beside dqlite's:\n\n${formatTransactions(transactions)}`);
   }
+  if (outcome.files.length > 0) console.log(`\n${formatFiles(outcome.files)}`);
   if (outcome.sidecar.length > 0)
     console.log(`\n${formatTable(['sidecar', 'measured', 'wanted'], outcome.sidecar)}`);
   for (const problem of wrong) console.error(`WRONG: ${problem}`);
@@ -75,14 +77,14 @@ function print(outcome: Outcome): void {
 }
 
 /** Lost or doubled rows are always an error; slowness only when it was asked for. */
-function exitCode(options: Options, { stages, wrong }: Outcome): number {
+function exitCode(options: Options, { stages, files, wrong }: Outcome): number {
   if (wrong.length > 0) return 1;
   if (!options.assert) return 0;
   const bad = stages
     .filter(({ syncDelayMs }) => syncDelayMs === 0)
     .some(({ pair, rows }) => rows.some((row) => verdictOf(row, pair) === 'FAIL'));
   const failed = stages.some(({ rows }) => problemsOf(rows).length > 0);
-  return bad || failed ? 1 : 0;
+  return bad || failed || files.some(isTooSlow) ? 1 : 0;
 }
 
 function showProgress(text: string): void {

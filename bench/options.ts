@@ -42,6 +42,8 @@ export interface Options {
   readonly syncDelayMs: number;
   /** Folder in which the data of all systems lives; null: the system's temporary folder. */
   readonly data: string | null;
+  /** Folder with ReSqlite's benchmark files; null: they are not measured. */
+  readonly resqlite: string | null;
   readonly json: string | null;
   readonly assert: boolean;
 }
@@ -59,6 +61,8 @@ export const HELP: string = `npm run bench -- [options]
   --systems LIST    of ${SYSTEMS.join(', ')}; instead of quorlite,sqlite.
                     tls is quorlite with encrypted connections, changes is one that keeps which
                     rows are changed; each takes the place of rqlite
+  --resqlite DIR    ReSqlite's four benchmark files in DIR, beside plain SQLite; other rows only
+                    with --systems or --rqlite
   --data DIR        where the data lives while it runs; the disk of this folder is measured
   --json FILE       write every sample there
   --assert          exit with 1 when a ratio is below what is wanted
@@ -100,7 +104,8 @@ export function parseOptions(args: readonly string[]): Options | null {
       rows: { type: 'string', default: '' },
       rounds: { type: 'string', default: '' },
       'sync-delay': { type: 'string', default: '1' },
-      systems: { type: 'string', default: 'quorlite,sqlite' },
+      systems: { type: 'string' },
+      resqlite: { type: 'string' },
       data: { type: 'string' },
       json: { type: 'string' },
     },
@@ -109,13 +114,16 @@ export function parseOptions(args: readonly string[]): Options | null {
   const timing = values.quick ? QUICK : FULL;
   const rounds = values.rounds === '' ? timing.rounds : toCount('--rounds', values.rounds);
   if (rounds === 0) throw new Error('Cannot use --rounds 0: it takes at least one');
+  const usual = values.resqlite === undefined || values.rqlite ? ['quorlite', 'sqlite'] : [];
+  const systems = values.systems?.split(',') ?? usual;
   return {
-    systems: new Set([...values.systems.split(',').map(toSystem), ...ifAsked(values.rqlite)]),
+    systems: new Set([...systems.map(toSystem), ...ifAsked(values.rqlite)]),
     selection: selectRows(values.rows === '' ? [] : values.rows.split(','), values.quick),
     timing: { ...timing, rounds },
     quick: values.quick,
     syncDelayMs: toCount('--sync-delay', values['sync-delay']),
     data: values.data ?? null,
+    resqlite: values.resqlite ?? null,
     json: values.json ?? null,
     assert: values.assert,
   };

@@ -9,6 +9,7 @@ import { describeMachine, type Machine } from './machine.ts';
 import type { Options, Timing } from './options.ts';
 import { PlainBaseline, type PlainSamples } from './plain.ts';
 import type { Pair } from './report.ts';
+import { type FileSamples, measureFiles, readBenchmarkFiles } from './resqlite.ts';
 import {
   type Contender,
   type LoadProcess,
@@ -41,6 +42,7 @@ export interface Outcome {
   readonly plain: readonly PlainSamples[];
   readonly library: readonly LibrarySamples[];
   readonly transactions: readonly TransactionSamples[];
+  readonly files: readonly FileSamples[];
   readonly sidecar: readonly SidecarFigure[];
   readonly failovers: ReadonlyMap<string, Failovers>;
   /** Rows that are missing or doubled: the figures are worth nothing then. */
@@ -64,6 +66,7 @@ export async function runBenchmark(
   signal: AbortSignal,
   progress: Progress,
 ): Promise<Outcome> {
+  const files = options.resqlite === null ? null : readBenchmarkFiles(options.resqlite);
   await using resources = new AsyncDisposableStack();
   const directory = await mkdtemp(path.join(options.data ?? tmpdir(), 'quorlite-bench-'));
   resources.defer(async () => rm(directory, { recursive: true, force: true }));
@@ -87,6 +90,7 @@ export async function runBenchmark(
     plain: first.plain,
     library,
     transactions,
+    files: files === null ? [] : await measureFiles(files, { ...run, ...options.timing }),
     sidecar: options.systems.has('sidecar')
       ? await measureSidecar(directory, options.quick, signal)
       : [],

@@ -11,6 +11,8 @@ export interface QuorliteSettings {
   readonly syncDelayMs: number;
   /** For clients and between nodes; null: nothing is encrypted. */
   readonly tls: BenchCertificate | null;
+  /** Further arguments of every node. */
+  readonly args?: readonly string[];
 }
 
 /** The certificate of every node, and its authority. */
@@ -30,6 +32,7 @@ export async function startQuorlite(settings: QuorliteSettings): Promise<Cluster
     nodes,
     directory,
     args: [
+      ...(settings.args ?? []),
       '--log-level',
       'error',
       '--sync-delay',

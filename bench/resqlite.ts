@@ -1,0 +1,137 @@
+/** ReSqlite's benchmark files on three nodes, beside plain SQLite with a sync per statement. */
+
+import { existsSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { setImmediate as turn } from 'node:timers/promises';
+
+import { splitScript } from '../src/sql/splitter.ts';
+import { medianOf } from './statistics.ts';
+import { type BatchTarget, openGrpc, openPlain } from './systems/batches.ts';
+import type { Cluster } from './systems/cluster.ts';
+import { startQuorlite } from './systems/quorlite.ts';
+import { formatTable } from './table.ts';
+
+/** One file; a sample has the seconds of one round. */
+export interface FileSamples {
+  readonly name: string;
+  readonly statements: number;
+  /** Statements that fail, on both systems. */
+  readonly errors: number;
+  /** The wanted bound of our time divided by SQLite's; null: none. */
+  readonly ratioMax: number | null;
+  readonly samples: readonly { readonly plain: number; readonly ours: number }[];
+}
+
+/** A benchmark file, and what must be in the database before. */
+export interface BenchmarkFile extends Pick<FileSamples, 'name' | 'ratioMax'> {
+  readonly before: readonly string[];
+  readonly statements: readonly string[];
+}
+
+interface Run {
+  readonly directory: string;
+  readonly rounds: number;
+  readonly signal: AbortSignal;
+  readonly progress: (text: string) => void;
+}
+
+const BATCH_STATEMENTS = 500;
+
+/** Reads the four files. @throws {Error} when one is not in `directory` */
+export function readBenchmarkFiles(directory: string): BenchmarkFile[] {
+  const read = (...stems: readonly string[]): string[] => {
+    const names = stems.flatMap((stem) => [`${stem}.txt`, `${stem}.sql`]);
+    const file = names.map((name) => path.join(directory, name)).find((each) => existsSync(each));
+    if (file === undefined)
+      throw new Error(`Cannot use --resqlite ${directory}: it has none of ${names.join(', ')}`);
+    return splitScript(readFileSync(file, 'utf8')).map(({ text }) => text);
+  };
+  const writes = read('wOnly', 'chinook');
+  return [
+    { name: 'write only', before: [], statements: writes, ratioMax: 2 },
+    { name: 'write heavy', before: [], statements: read('wHeavy'), ratioMax: null },
+    { name: 'read heavy', before: [], statements: read('rHeavy'), ratioMax: null },
+    { name: 'read only', before: writes, statements: read('rOnly'), ratioMax: null },
+  ];
+}
+
+/** The systems take turns. @throws {Error} when their results of a statement differ */
+export async function measureFiles(
+  files: readonly BenchmarkFile[],
+  run: Run,
+): Promise<FileSamples[]> {
+  await using cluster = await startQuorlite({
+    name: 'quorlite',
+    nodes: 3,
+    directory: path.join(run.directory, 'files'),
+    syncDelayMs: 0,
+    tls: null,
+    args: ['--grpc', '127.0.0.1:0'],
+  });
+  const measured: FileSamples[] = [];
+  for (const file of files) measured.push(await measureFile(file, cluster, run));
+  return measured;
+}
+
+/** Whether a file took longer than wanted. */
+export function isTooSlow(file: FileSamples): boolean {
+  return file.ratioMax !== null && ratioOf(file) >= file.ratioMax;
+}
+
+/** The medians as a table. */
+export function formatFiles(files: readonly FileSamples[]): string {
+  const rows = files.map((file) => [
+    file.name,
+    String(file.statements),
+    String(file.errors),
+    medianOf(file.samples, ({ plain }) => plain)?.toFixed(2) ?? '',
+    medianOf(file.samples, ({ ours }) => ours)?.toFixed(2) ?? '',
+    ratioOf(file).toFixed(2),
+    file.ratioMax === null ? '' : `< ${file.ratioMax} ${isTooSlow(file) ? 'FAIL' : 'ok'}`,
+  ]);
+  return formatTable(
+    ["ReSqlite's file", 'statements', 'errors', 'SQLite s', '3 nodes s', 'ratio', 'wanted'],
+    rows,
+  );
+}
+
+function ratioOf({ samples }: FileSamples): number {
+  return medianOf(samples, ({ plain, ours }) => ours / plain) ?? Infinity;
+}
+
+async function measureFile(file: BenchmarkFile, cluster: Cluster, run: Run): Promise<FileSamples> {
+  const { name, statements, ratioMax } = file;
+  const samples = [];
+  let errors = 0;
+  for (let round = 1; round <= run.rounds; round++) {
+    run.progress(`round ${round} of ${run.rounds}: ${name}`);
+    const database = `${name.replace(' ', '-')}-${round}`;
+    using sqlite = openPlain(path.join(run.directory, `${database}.db`));
+    await send(sqlite, file.before, run);
+    const plain = await send(sqlite, statements, run);
+    using grpc = await openGrpc(cluster, database, run.signal);
+    await send(grpc, file.before, run);
+    const ours = await send(grpc, statements, run);
+    const at = plain.results.findIndex((result, place) => result !== ours.results[place]);
+    if (at >= 0)
+      throw new Error(`${statements[at]} gave ${ours.results[at]}, not ${plain.results[at]}`);
+    errors = plain.results.filter((result) => result === 'an error').length;
+    samples.push({ plain: plain.seconds, ours: ours.seconds });
+  }
+  return { name, statements: statements.length, errors, ratioMax, samples };
+}
+
+async function send(
+  target: BatchTarget,
+  statements: readonly string[],
+  { signal }: Run,
+): Promise<{ seconds: number; results: string[] }> {
+  const results: string[] = [];
+  const startedMs = performance.now();
+  for (let at = 0; at < statements.length; at += BATCH_STATEMENTS) {
+    // Plain SQLite is synchronous, and would not let Ctrl-C through.
+    await turn(undefined, { signal });
+    results.push(...(await target.run(statements.slice(at, at + BATCH_STATEMENTS))));
+  }
+  return { seconds: (performance.now() - startedMs) / 1000, results };
+}

@@ -1,0 +1,74 @@
+import { DatabaseSync } from 'node:sqlite';
+
+import { Client, credentials, Metadata } from '@grpc/grpc-js';
+
+import { must } from '../../src/base/assert.ts';
+import { loadService } from '../../src/grpc/proto.ts';
+import { SQL_SERVICE } from '../../src/serve/grpc/sql.ts';
+import { type Cluster, findRoles, urlOf } from './cluster.ts';
+
+/** An empty database that commits each statement by itself. */
+export interface BatchTarget extends Disposable {
+  /** For each statement: `3 rows`, `rowid 7` after an INSERT, or `an error`. */
+  run(statements: readonly string[]): Promise<string[]>;
+}
+
+interface Result {
+  readonly error: object | null;
+  readonly rows: readonly object[];
+  readonly last_insert_rowid: string;
+}
+
+const INSERT = /^insert/i;
+
+/** Native SQLite in this process. In WAL mode with `synchronous = FULL`, a commit syncs once. */
+export function openPlain(file: string): BatchTarget {
+  const database = new DatabaseSync(file, { enableForeignKeyConstraints: false });
+  database.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL');
+  const run = (sql: string): string => {
+    try {
+      const statement = database.prepare(sql);
+      statement.setReturnArrays(true);
+      return INSERT.test(sql)
+        ? `rowid ${statement.run().lastInsertRowid}`
+        : `${statement.all().length} rows`;
+    } catch {
+      return 'an error';
+    }
+  };
+  return {
+    run: (statements) => Promise.resolve(statements.map(run)),
+    [Symbol.dispose]: () => database.close(),
+  };
+}
+
+/** Makes the database `name`, and uses it through `quorlite.v1.Sql/Batch`. */
+export async function openGrpc(
+  cluster: Cluster,
+  name: string,
+  signal: AbortSignal,
+): Promise<BatchTarget> {
+  const url = urlOf((await findRoles(cluster, signal)).leader);
+  const made = await fetch(`${url}/databases/${name}`, { method: 'PUT' });
+  if (!made.ok) throw new Error(`Cannot make the database ${name}: ${await made.text()}`);
+  const { grpc } = (await (await fetch(`${url}/status`)).json()) as { grpc: { addr: string } };
+  const options = { 'grpc.enable_http_proxy': 0, 'grpc.max_receive_message_length': -1 };
+  const client = new Client(grpc.addr, credentials.createInsecure(), options);
+  const batch = must(loadService(SQL_SERVICE)['Batch'], () => 'There is no method Batch');
+  const { path, requestSerialize: encode, responseDeserialize: decode } = batch;
+  const metadata = Metadata.fromHttp2Headers({ 'quorlite-database': name });
+  const run = async (statements: readonly string[]): Promise<string[]> => {
+    const request = { statements: statements.map((sql) => ({ sql })) };
+    const results = await new Promise<Result[]>((resolve, reject) => {
+      client.makeUnaryRequest(path, encode, decode, request, metadata, (error, response) => {
+        if (error === null) resolve((response as { results: Result[] }).results);
+        else reject(error);
+      });
+    });
+    return results.map(({ error, rows, last_insert_rowid: rowid }, at) => {
+      if (error !== null) return 'an error';
+      return INSERT.test(statements[at] ?? '') ? `rowid ${rowid}` : `${rows.length} rows`;
+    });
+  };
+  return { run, [Symbol.dispose]: () => client.close() };
+}
