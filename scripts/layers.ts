@@ -61,6 +61,8 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   },
   // The host makes cores (`raft`) for its replicas and reads their configurations.
   host: { imports: ['base', 'raft', 'storage', 'tls', 'peer', 'replica'] },
+  // `quorlite/raft`: exports the core and its ports, and runs an application's machine on a host.
+  consensus: { imports: ['base', 'raft', 'storage', 'peer', 'replica', 'host'] },
 
   // Members and roles (`raft`) are part of what a database tells about itself; questions between
   // databases travel as calls (`peer`).
@@ -140,6 +142,20 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     ],
   },
   client: { imports: ['base', 'trace', 'command', 'changes', 'api'] },
+  // The example of `consensus`. Shares rules for pragmas (`execute`) and gRPC services (`serve`).
+  resqlite: {
+    imports: [
+      'base',
+      'sql',
+      'storage',
+      'engine',
+      'execute',
+      'functions',
+      'consensus',
+      'grpc',
+      'serve',
+    ],
+  },
   // The shell splits scripts into statements (`sql`). `recover` is for a node that does not run, so
   // there is no API in between (`catalog`). Its help names all permissions (`access`).
   cli: {
@@ -156,6 +172,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'sidecar',
       'library',
       'client',
+      'resqlite',
     ],
   },
   // Types for modules with functions (`functions`).

@@ -12,6 +12,7 @@ import {
   tailOptions,
   verifyOptions,
 } from './options.ts';
+import { addResqliteCommand } from './resqlite/command.ts';
 import { addRqliteCommand } from './rqlite/command.ts';
 import { addRqlitedCommand } from './rqlited/command.ts';
 import { serveOptions } from './serve/options.ts';
@@ -51,6 +52,7 @@ function addServers(program: Command, onExit: (code: number) => void): void {
     onExit,
   );
   addRqlitedCommand(program, onExit);
+  addResqliteCommand(program, onExit);
   addCommand(
     program,
     {

@@ -11,6 +11,7 @@ export interface Functions extends Int64Functions {
   sqlite3_initialize(): number;
   /** Where the top of C's stack is; it grows towards 0, over the module's data at last. */
   emscripten_stack_get_current(): number;
+  sqlite3_randomness(bytes: number, into: number): void;
   sqlite3_sourceid(): number;
   sqlite3_vfs_register(vfs: number, makeDefault: number): number;
 

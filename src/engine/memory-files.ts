@@ -14,6 +14,20 @@ export class MemoryFiles implements FileSystem {
     return new MemoryFile(content, heap);
   }
 
+  /** The content of a file, valid until its next change; empty when there is no such file. */
+  read(name: string): Uint8Array {
+    const { bytes, size } = this.#files.get(name) ?? new Content();
+    return bytes.subarray(0, size);
+  }
+
+  /** Creates or replaces a file that is not open. */
+  write(name: string, bytes: Uint8Array): void {
+    const content = new Content();
+    content.resize(bytes.length);
+    content.bytes.set(bytes);
+    this.#files.set(name, content);
+  }
+
   exists(name: string): boolean {
     return this.#files.has(name);
   }

@@ -28,6 +28,8 @@ export interface SqliteOptions {
   readonly random?: (into: Uint8Array) => void;
   /** Functions besides SQLite's own, in every connection. */
   readonly functions?: readonly SqlFunction[];
+  /** SQLite counts the bytes that it allocates, which `PRAGMA hard_heap_limit` needs. Slower. */
+  readonly countsMemory?: boolean;
 }
 
 /** SQLITE_CONFIG_MEMSTATUS: statistics of memory, which every allocation would pay for. */
@@ -65,6 +67,11 @@ export class Sqlite {
    */
   get failure(): Error | null {
     return this.#running.instance.failure;
+  }
+
+  /** Makes SQLite seed its generator from `random` again before it draws the next number. */
+  reseed(): void {
+    this.#running.instance.c.sqlite3_randomness(0, 0);
   }
 
   /** For an owner that has dealt with `failure`. */
@@ -111,7 +118,7 @@ function start(options: SqliteOptions): Running {
   const { c, heap } = instance;
   const sourceId = heap.cString(c.sqlite3_sourceid());
   assert(sourceId === SOURCE_ID, () => `SQLite is ${sourceId}, not ${SOURCE_ID}`);
-  c.sqlite3__wasm_config_i(CONFIG_MEMORY_STATISTICS, 0);
+  c.sqlite3__wasm_config_i(CONFIG_MEMORY_STATISTICS, options.countsMemory === true ? 1 : 0);
   c.sqlite3_initialize();
   const openFiles = registerVfs(instance, { files, clock, random });
   const running = {

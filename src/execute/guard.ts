@@ -59,7 +59,7 @@ const SYNTAX = /^(?:near ".*": syntax error|incomplete input|unrecognized token:
  * Half of SQLite's stack. What is nested through triggers, foreign keys or views takes a part of it
  * for each level; what is nested in the text itself has limits of its own.
  */
-const STACK_BYTES_MAX = 262_144;
+export const STACK_BYTES_MAX = 262_144;
 
 /** What SQLite said about a statement while it prepared it. */
 export interface Observed {

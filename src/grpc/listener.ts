@@ -103,7 +103,12 @@ export async function listenGrpc(
   return { address: formatAddress({ host: target.host, port }), stop };
 }
 
-function makeServer({ services, messageBytesMax, interceptors = [] }: GrpcListenerOptions): Server {
+/** The server without a listener, for a caller that injects connections itself. */
+export function makeServer({
+  services,
+  messageBytesMax,
+  interceptors = [],
+}: GrpcListenerOptions): Server {
   const server = new Server({
     ...CONNECTION_OPTIONS,
     'grpc.max_receive_message_length': messageBytesMax ?? 4 * 1024 * 1024,

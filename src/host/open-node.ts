@@ -5,7 +5,7 @@ import type { Logger } from '../base/logger.ts';
 import type { Random } from '../base/prng.ts';
 import { Undo } from '../base/undo.ts';
 import { Calls } from '../peer/calls.ts';
-import { TcpTransport } from '../peer/tcp.ts';
+import { type TcpOptions, TcpTransport } from '../peer/tcp.ts';
 import type { Hello, Transport } from '../peer/transport.ts';
 import type { PersistOptions } from '../replica/compaction.ts';
 import type { Machine } from '../replica/machine.ts';
@@ -73,6 +73,17 @@ export interface OpenNodeOptions extends Participation {
   /** Opens the database of a group in `directory`, which is there. */
   readonly openMachine: (group: GroupId, place: MachinePlace) => Promise<Machine>;
   readonly events: NodeHostEvents;
+  readonly ports?: Partial<SystemPorts>;
+}
+
+/** Replacements for the clock, randomness, file system and TCP of the machine. */
+export interface SystemPorts {
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Its owner ensures that only one node uses a directory: no lock is taken. */
+  readonly disk: Disk;
+  /** `address`: where it listens, when that is known only after its start. */
+  readonly transport: (options: TcpOptions) => Transport & { readonly address?: Address };
 }
 
 /** Where the database of a group is. */
@@ -115,9 +126,9 @@ export function openNode(options: OpenNodeOptions): Promise<OpenedNode> {
 }
 
 async function open(options: OpenNodeOptions, undo: Undo): Promise<OpenedNode> {
-  const time = { clock: new SystemClock(), random: new SystemRandom() };
-  const { clock } = time;
-  const disk = openDisk(options.syncDelayMs);
+  const { clock = new SystemClock(), random = new SystemRandom() } = options.ports ?? {};
+  const time = { clock, random };
+  const disk = options.ports?.disk ?? openDisk(options.syncDelayMs);
   const late: Late = { host: null, failure: null };
   const space = watchSpace(options, { ...time, disk, late, undo });
   const storage = openLockedStorage(options, {
@@ -176,7 +187,7 @@ async function open(options: OpenNodeOptions, undo: Undo): Promise<OpenedNode> {
     space,
     groupsStored: () => [...storage.groups, ...directory.groups, ...snapshots.groups],
     keepRoom: (bytes) => keepRoom(disk, directory.snapshotsPath, bytes),
-    start: () => host.start(options.peerAdvertise ?? transport.address),
+    start: () => host.start(options.peerAdvertise ?? transport.address ?? ownAddress(options)),
     leaveCluster: () => leave(host, { directory, clock }),
     stop: async () => {
       await handOver(host);
@@ -326,10 +337,10 @@ function openLockedStorage(
   const { clock, random, disk, undo } = parts;
   const { logger } = options;
   disk.makeDirectory(options.directory);
-  const lock = DirectoryLock.acquire(`${options.directory}/lock`);
-  undo.defer(() => {
-    lock.close();
-  });
+  if (options.ports?.disk === undefined) {
+    const lock = DirectoryLock.acquire(`${options.directory}/lock`);
+    undo.defer(() => lock.close());
+  }
   const storage = openStorage({
     disk,
     clock,
@@ -353,9 +364,10 @@ function makeTransport(
   options: OpenNodeOptions,
   storage: NodeStorage,
   parts: { readonly clock: Clock; readonly random: Random; readonly founders: string },
-): TcpTransport {
+): ReturnType<SystemPorts['transport']> {
   const { clientAddress, version, entryFormat, role, zone } = options;
-  return new TcpTransport({
+  const make = options.ports?.transport ?? ((all) => new TcpTransport(all));
+  return make({
     ...parts,
     listen: options.peerAddress,
     secret: options.clusterSecret,

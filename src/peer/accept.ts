@@ -30,6 +30,12 @@ import {
 /** Hands over a connection whose handshake is complete; its owner must be set before it returns. */
 export type OnAccepted = (connection: Connection, identity: Identity) => void;
 
+/** Takes over a socket that begins as HTTP/2 without TLS does. Its first bytes are still unread. */
+export type OnHttp2 = (socket: Socket) => void;
+
+/** The beginning of a client's connection preface (RFC 9113, section 3.4). */
+const HTTP2_START = Buffer.from('PRI ');
+
 /** Hosts whose problem is remembered. */
 const PROBLEMS_MAX = 64;
 
@@ -39,17 +45,22 @@ export class Acceptor {
   readonly #onAccepted: OnAccepted;
   readonly #server: Server;
   readonly #tls: TlsAcceptor | null;
-  /** Sockets in the handshake of TLS. */
+  /** Sockets in the handshake of TLS, or whose protocol is not known yet. */
   readonly #securing = new Set<Socket>();
   readonly #guests = new Set<Guest>();
   /** Why hosts were turned away by TLS, for as long as they are. */
   readonly #problems = new Map<string, string>();
 
-  constructor(context: PeerContext, onAccepted: OnAccepted) {
+  constructor(context: PeerContext, onAccepted: OnAccepted, onHttp2?: OnHttp2) {
     this.#context = context;
     this.#onAccepted = onAccepted;
     this.#tls = context.tls?.acceptor(context.limits.handshakeTimeoutMs) ?? null;
-    this.#server = createServer((socket) => this.#onSocket(socket));
+    this.#server = createServer((socket) => {
+      const isFull = this.#guests.size + this.#securing.size >= context.limits.handshakesMax;
+      if (isFull) this.#dismissFirst();
+      if (onHttp2 === undefined) this.#onSocket(socket);
+      else this.#detectProtocol(socket, onHttp2);
+    });
   }
 
   /** Resolves to the address that is bound: another one when port 0 was asked for. */
@@ -80,9 +91,29 @@ export class Acceptor {
     });
   }
 
+  #detectProtocol(socket: Socket, onHttp2: OnHttp2): void {
+    const { clock, limits } = this.#context;
+    const destroy = (): void => void socket.destroy();
+    const timer = clock.after(limits.handshakeTimeoutMs, destroy);
+    const release = (): void => {
+      timer.cancel();
+      this.#securing.delete(socket);
+      socket.off('readable', onReadable).off('close', release);
+    };
+    const onReadable = (): void => {
+      const start = socket.read(HTTP2_START.length) as Buffer | null;
+      // Fewer bytes are returned only at the end of the stream.
+      if (start?.length !== HTTP2_START.length) return;
+      release();
+      socket.unshift(start);
+      if (start.equals(HTTP2_START)) onHttp2(socket);
+      else this.#onSocket(socket);
+    };
+    this.#securing.add(socket);
+    socket.on('readable', onReadable).on('close', release).on('error', destroy);
+  }
+
   #onSocket(socket: Socket): void {
-    const isFull = this.#guests.size + this.#securing.size >= this.#context.limits.handshakesMax;
-    if (isFull) this.#dismissFirst();
     if (this.#tls === null) {
       this.#welcome(socket, null);
       return;

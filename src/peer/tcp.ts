@@ -7,7 +7,7 @@ import type { Address, NodeId } from '../base/ids.ts';
 import type { Logger } from '../base/logger.ts';
 import type { Random } from '../base/prng.ts';
 import type { PeerTls } from '../tls/peers.ts';
-import { Acceptor } from './accept.ts';
+import { Acceptor, type OnHttp2 } from './accept.ts';
 import { channelOf, encodePacket, payloadBytesMax } from './codec.ts';
 import type { Connection } from './connection.ts';
 import type { PeerContext } from './context.ts';
@@ -37,6 +37,8 @@ export interface TcpOptions {
   readonly logger: Logger;
   /** Instead of `DEFAULT_LIMITS`, each. */
   readonly limits?: Partial<PeerLimits>;
+  /** Lets an HTTP/2 server share the address. */
+  readonly onHttp2?: OnHttp2;
 }
 
 /** What happened inside a call to the transport and is told after it. */
@@ -77,8 +79,10 @@ export class TcpTransport implements Transport {
       hello: () => this.#hello,
       admit: (peer) => this.#events?.admit(peer) ?? null,
     };
-    this.#acceptor = new Acceptor(this.#context, (connection, identity) =>
-      this.#onAccepted(connection, identity),
+    this.#acceptor = new Acceptor(
+      this.#context,
+      (connection, identity) => this.#onAccepted(connection, identity),
+      options.onHttp2,
     );
   }
 

@@ -1,0 +1,86 @@
+import { readFile } from 'node:fs/promises';
+import { createInterface } from 'node:readline';
+
+import { messageOf, QuorliteError } from '../../base/errors.ts';
+import type { Address } from '../../base/ids.ts';
+import { type ClientRequest, ResqliteClient } from '../../resqlite/client.ts';
+import { Session } from '../../resqlite/session.ts';
+
+const PROGRESS_EVERY = 1000;
+
+/** The flags of ReSqlite's client. */
+export interface ClientOptions {
+  readonly server: readonly Address[];
+  /** A file; empty: none. */
+  readonly batch: string;
+  readonly interactive: boolean;
+}
+
+/** Runs the batch, the prompt, or both. Resolves with the exit code: 1 when the batch failed. */
+export async function runClient({ server, batch, interactive }: ClientOptions): Promise<number> {
+  const client = new ResqliteClient(server);
+  try {
+    const hasSucceeded = batch === '' || (await runBatch(client, batch));
+    if (batch === '' || interactive) await runPrompt(client);
+    return hasSucceeded ? 0 : 1;
+  } finally {
+    client.close();
+  }
+}
+
+async function runBatch(client: ResqliteClient, file: string): Promise<boolean> {
+  const text = await readFile(file, 'utf8').catch((error: unknown) => {
+    throw new QuorliteError('configuration', `Cannot read -batch: ${messageOf(error)}`);
+  });
+  const session = new Session();
+  const requests = [...text.split('\n').flatMap((line) => session.push(line)), ...session.finish()];
+  console.log(`Have num SQL commands to process: ${requests.length}`);
+  for (const [at, request] of requests.entries()) {
+    const place = `command ${at + 1} of ${requests.length}`;
+    if (at % PROGRESS_EVERY === 0) console.log(`Processing ${place}`);
+    if ((await send(client, request)) !== null) continue;
+    console.log(`Stopped at ${place}`);
+    return false;
+  }
+  console.log('Success');
+  return true;
+}
+
+async function runPrompt(client: ResqliteClient): Promise<void> {
+  const session = new Session();
+  const lines = createInterface({ input: process.stdin, output: process.stdout });
+  let isClosed = false;
+  lines.once('close', () => (isClosed = true));
+  const prompt = (): void => {
+    lines.setPrompt(session.isContinued ? '     ...> ' : 'resqlite> ');
+    // Lines of a pipe are still executed after its end.
+    if (isClosed) process.stdout.write(lines.getPrompt());
+    else lines.prompt();
+  };
+  prompt();
+  for await (const line of lines) {
+    for (const request of session.push(line)) {
+      const rows = await send(client, request);
+      if (rows === null) break;
+      process.stdout.write(rows);
+    }
+    prompt();
+  }
+  console.log();
+  for (const request of session.finish()) await send(client, request);
+}
+
+/** Resolves with the rows, or prints the error and resolves with null. */
+async function send(
+  client: ResqliteClient,
+  request: ClientRequest | Error,
+): Promise<string | null> {
+  try {
+    if (request instanceof Error) throw request;
+    return await client.send(request);
+  } catch (error) {
+    if (!(error instanceof QuorliteError)) throw error;
+    console.log(error.message);
+    return null;
+  }
+}

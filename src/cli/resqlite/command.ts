@@ -1,0 +1,32 @@
+import type { Command } from 'commander';
+
+import { addGoCommand } from '../command.ts';
+
+const NOTES = `A node:
+  -nodes=self,peer,…   host:port of this node, then of the others
+  -data=DIRECTORY      where it keeps its files (default: resqlite-<port>)
+  -functions=FILE      a JavaScript module with deterministic SQL functions
+
+The client, without -nodes:
+  -server=host:port    one or more nodes, separated by commas (default: localhost:50051)
+  -batch=FILE          execute the file and exit; stop at the first error
+  -interactive         show the prompt after -batch
+
+There are no users and no encryption. See docs/resqlite.md.
+`;
+
+/** Adds `resqlite`, whose flags are Go's. */
+export function addResqliteCommand(program: Command, onExit: (code: number) => void): void {
+  addGoCommand(
+    program,
+    {
+      name: 'resqlite',
+      summary: 'Replicate SQL statements, as ReSqlite does.',
+      usage: '[flags]',
+      about: 'the flags of a node or of the client',
+      notes: NOTES,
+      run: async (all) => (await import('./resqlite.ts')).resqlite(all),
+    },
+    onExit,
+  );
+}

@@ -1,0 +1,77 @@
+/** Entries and state files of `quorlite/raft`; see docs/formats.md. */
+
+import { ByteReader, ByteWriter } from '../base/bytes.ts';
+import { QuorliteError } from '../base/errors.ts';
+import type { Index } from '../raft/entry.ts';
+import { checksum } from '../storage/crc.ts';
+import { KeptResults } from './kept-results.ts';
+
+/** `QRL` and the version. An entry of a quorlite database never begins like this. */
+const TAG = 0x01_4c_52_51;
+
+/** A command as it is proposed. */
+export interface Request {
+  /** Empty: it has none. */
+  readonly key: string;
+  readonly command: Uint8Array;
+}
+
+/** A command as it is in the log. */
+export interface Stamped extends Request {
+  readonly timeMs: number;
+  readonly seed: Uint8Array;
+}
+
+/** The content of a state file. */
+export interface State {
+  readonly applied: Index;
+  readonly kept: KeptResults;
+  readonly snapshot: Uint8Array;
+}
+
+/** The entry for the commands of one turn. */
+export function encodeEntry(commands: readonly Stamped[]): Uint8Array {
+  const writer = new ByteWriter().u32(TAG);
+  for (const { timeMs, seed, key, command } of commands) {
+    writer.varint(timeMs).blob(seed).text(key).blob(command);
+  }
+  return writer.copy();
+}
+
+/** @throws {QuorliteError} `wrong-version` or `corrupt` */
+export function decodeEntry(data: Uint8Array): Stamped[] {
+  const reader = afterTag(data, 'an entry');
+  const commands: Stamped[] = [];
+  while (reader.left > 0) {
+    const stamp = { timeMs: reader.varint(), seed: reader.blob() };
+    commands.push({ ...stamp, key: reader.text(), command: reader.blob() });
+    if (reader.failed) throw new QuorliteError('corrupt', 'Cannot read an entry: it is malformed');
+  }
+  return commands;
+}
+
+/** A state file, which is also what the leader sends as a snapshot. */
+export function encodeState({ applied, kept, snapshot }: State): Uint8Array {
+  const writer = new ByteWriter().u32(TAG).u32(0).varint(applied);
+  kept.write(writer);
+  writer.raw(snapshot).patchU32(4, checksum(writer.view(8)));
+  return writer.view();
+}
+
+/** @throws {QuorliteError} `wrong-version` or `corrupt` */
+export function decodeState(bytes: Uint8Array, path: string): State {
+  const reader = afterTag(bytes, path);
+  if (reader.u32() !== checksum(bytes.subarray(8)) || reader.failed) {
+    const remedy = 'If other nodes have the state, delete the file and start again';
+    throw new QuorliteError('corrupt', `Cannot read ${path}: its checksum is wrong. ${remedy}`);
+  }
+  const applied = reader.varint();
+  return { applied, kept: KeptResults.read(reader), snapshot: reader.raw(reader.left) };
+}
+
+function afterTag(bytes: Uint8Array, what: string): ByteReader {
+  const reader = new ByteReader(bytes);
+  if (reader.u32() === TAG) return reader;
+  const reason = 'another program or a newer version wrote it';
+  throw new QuorliteError('wrong-version', `Cannot read ${what}: ${reason}`);
+}

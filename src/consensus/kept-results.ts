@@ -1,0 +1,73 @@
+/**
+ * A command with a key is applied at most once. Results are part of the replicated state. A key
+ * contains its creation time; when a result is dropped, unknown keys up to that time are refused
+ * from then on. So a wrong clock can cause a refusal, but never a second execution.
+ */
+
+import { randomBytes } from 'node:crypto';
+
+import type { ByteReader, ByteWriter } from '../base/bytes.ts';
+
+/** Every snapshot contains the results. A change of these two numbers is a change of the format. */
+const KEPT_BYTES_MAX = 16 * 1024 * 1024;
+const OVERHEAD_BYTES = 128;
+
+/**
+ * Returns a key for one command. All attempts to propose that command use the same key.
+ *
+ * @example
+ * await node.propose(command, { key: newKey() });
+ */
+export function newKey(timeMs: number = Date.now()): string {
+  return `${Math.floor(timeMs)}-${randomBytes(12).toString('hex')}`;
+}
+
+/** When a key was created; NaN for a text that is no key. */
+export function timeOfKey(key: string): number {
+  return Number(/^(\d{1,15})-\w{1,40}$/.exec(key)?.[1]);
+}
+
+/** The results of the latest commands that had a key. */
+export class KeptResults {
+  readonly #results = new Map<string, Uint8Array>();
+  #bytes = 0;
+  #forgottenMs = 0;
+
+  static read(reader: ByteReader): KeptResults {
+    const kept = new KeptResults();
+    kept.#forgottenMs = reader.varint();
+    for (let left = reader.varint(); left > 0; left--) kept.#add(reader.text(), reader.blob());
+    return kept;
+  }
+
+  write(writer: ByteWriter): void {
+    writer.varint(this.#forgottenMs).varint(this.#results.size);
+    for (const [key, result] of this.#results) writer.text(key).blob(result);
+  }
+
+  /** Calls `apply` unless the key was used before. Null: the key is too old to tell. */
+  once(key: string, apply: () => Uint8Array): Uint8Array | null {
+    const known = this.#results.get(key);
+    if (known !== undefined) return known;
+    if (timeOfKey(key) <= this.#forgottenMs) return null;
+    const result = apply();
+    this.#add(key, result);
+    if (this.#bytes > KEPT_BYTES_MAX) this.#dropOldest();
+    return result;
+  }
+
+  #add(key: string, result: Uint8Array): void {
+    this.#results.set(key, new Uint8Array(result));
+    this.#bytes += OVERHEAD_BYTES + result.length;
+  }
+
+  /** Many at once: each iteration of a Map first passes over its deleted entries. */
+  #dropOldest(): void {
+    for (const [key, result] of this.#results) {
+      if (this.#bytes <= KEPT_BYTES_MAX * 0.75) return;
+      this.#results.delete(key);
+      this.#bytes -= OVERHEAD_BYTES + result.length;
+      this.#forgottenMs = Math.max(this.#forgottenMs, timeOfKey(key));
+    }
+  }
+}

@@ -1,0 +1,238 @@
+import { must } from '../base/assert.ts';
+import { NO_BYTES } from '../base/bytes.ts';
+import { type ErrorCode, QuorliteError } from '../base/errors.ts';
+import type { Address, NodeId } from '../base/ids.ts';
+import { type OpenedNode, openNode } from '../host/open-node.ts';
+import type { Answer } from '../peer/calls.ts';
+import type { Replica } from '../replica/replica.ts';
+import { CommandMachine } from './command-machine.ts';
+import { hostOptions, type RaftNodeOptions } from './options.ts';
+import { Proposer } from './proposer.ts';
+
+/** The largest command. Entries stay in memory, and one must not delay heartbeats for long. */
+export const COMMAND_BYTES_MAX: number = 8 * 1024 * 1024;
+
+/** Calls that wait on one node; further ones are refused. */
+const CALLS_MAX = 16_384;
+const TIMEOUT_MS = 10_000;
+const RETRY_MS = 20;
+
+/** How long a call may take. */
+export interface WaitOptions {
+  /** Default: 10 seconds. */
+  readonly timeoutMs?: number;
+}
+
+/** The options of `RaftNode.propose`. */
+export interface ProposeOptions extends WaitOptions {
+  /** From `newKey`. Commands with equal keys are applied once, and all get the first result. */
+  readonly key?: string;
+}
+
+/** A node of the cluster. */
+export interface RaftMember {
+  readonly id: NodeId;
+  readonly address: Address;
+  readonly isVoter: boolean;
+}
+
+/** The parts that exist once the node is a member. */
+interface Entered {
+  readonly replica: Replica;
+  readonly proposer: Proposer;
+}
+
+type Attempt = (entered: Entered, timeoutMs: number, answer: Answer) => void;
+
+/** One node of a cluster that replicates a `StateMachine`. See docs/raft.md. */
+export class RaftNode implements AsyncDisposable {
+  readonly #stopped = Promise.withResolvers<Error | null>();
+  #opened: OpenedNode | null = null;
+  #entered: Entered | null = null;
+  #closing: Promise<void> | null = null;
+  #failure: Error | null = null;
+  #calls = 0;
+
+  /**
+   * Recovers the directory and starts to listen. It does not wait for other nodes; `read` does.
+   *
+   * @example
+   * const node = await RaftNode.open({ machine, directory: 'data' });
+   */
+  static async open(options: RaftNodeOptions): Promise<RaftNode> {
+    const self = new RaftNode();
+    const entered = Promise.withResolvers<null>();
+    let machine: CommandMachine;
+    self.#opened = await openNode({
+      ...hostOptions(options),
+      openMachine: (_group, place) => {
+        machine = new CommandMachine(options.machine, place);
+        return Promise.resolve(machine);
+      },
+      events: {
+        onEntered: ({ replica }) => {
+          self.#entered = { replica, proposer: new Proposer(self.#node, replica, machine) };
+          entered.resolve(null);
+        },
+        onAwake: () => {},
+        onAsleep: () => {},
+        onStopped: (error) => {
+          self.#failure = error;
+          if (self.#opened !== null) queueMicrotask(() => void self.close());
+        },
+      },
+    });
+    if (self.#failure === null && self.#node.start()) {
+      await Promise.race([entered.promise, self.stopped]);
+    }
+    if (self.#failure === null) return self;
+    await self.close();
+    throw self.#failure;
+  }
+
+  get id(): NodeId {
+    return this.#node.host.self.id;
+  }
+
+  /** The leader as far as this node knows; null when it knows none. */
+  get leader(): NodeId | null {
+    return this.#closing === null ? (this.#entered?.replica.leadership.leader ?? null) : null;
+  }
+
+  /** The members as far as this node knows. */
+  get members(): readonly RaftMember[] {
+    const { members, voters } = this.#node.host.config;
+    return members.map(({ id, peerAddress: address }) => ({
+      id,
+      address,
+      isVoter: voters.includes(id),
+    }));
+  }
+
+  /** Resolves when the node has stopped: with the reason, or with null after a clean `close`. */
+  get stopped(): Promise<Error | null> {
+    return this.#stopped.promise;
+  }
+
+  /**
+   * Has every node apply a command, and resolves with the leader's result. Works on any node.
+   *
+   * @throws {QuorliteError} after `unknown-outcome` and `forgotten` the command may be applied or
+   *   not; after any other code this call has applied nothing
+   * @example
+   * const result = await node.propose(Buffer.from('increment'), { key: newKey() });
+   */
+  async propose(command: Uint8Array, options: ProposeOptions = {}): Promise<Uint8Array> {
+    if (!(command instanceof Uint8Array)) throw new TypeError('A command must be a Uint8Array');
+    if (command.length > COMMAND_BYTES_MAX) {
+      const text = `Cannot propose ${command.length} bytes: the limit is ${COMMAND_BYTES_MAX}`;
+      throw new QuorliteError('too-large', text);
+    }
+    const request = { key: options.key ?? '', command: new Uint8Array(command) };
+    return await this.#retry('propose a command', options, ({ proposer }, timeoutMs, answer) => {
+      proposer.propose(request, timeoutMs, answer);
+    });
+  }
+
+  /**
+   * Waits until this node has applied every command that was acknowledged before the call. A read
+   * of the machine that follows is linearizable. Nothing is written to the log.
+   *
+   * @example
+   * await node.read();
+   * console.log(machine.count);
+   */
+  async read(options: WaitOptions = {}): Promise<void> {
+    await this.#retry('read', options, ({ replica }, timeoutMs, answer) => {
+      replica.read(this.#node.clock.now() + timeoutMs, ({ kind }) => {
+        answer(kind === 'ready' ? null : 'no-leader: no leader confirmed the read', NO_BYTES);
+      });
+    });
+  }
+
+  /**
+   * Removes a member, running or not. A running one stops with the error `not-member`.
+   *
+   * @example
+   * await node.remove('10.0.0.3:7000');
+   */
+  async remove(id: NodeId, options: WaitOptions = {}): Promise<void> {
+    await this.#retry(`remove ${id}`, options, (_entered, timeoutMs, answer) => {
+      this.#node.host.requests.remove(id, timeoutMs, (error) => answer(error, NO_BYTES));
+    });
+  }
+
+  /**
+   * Applies the entries that this node knows to be committed, writes a snapshot, and drops them
+   * from the log. A failure stops the node.
+   *
+   * @example
+   * await node.compact();
+   */
+  async compact(): Promise<void> {
+    if (this.#entered === null) return;
+    const { replica } = this.#entered;
+    await new Promise<void>((resolve) => void replica.whenApplied(replica.raft.commit, resolve));
+    replica.compact(0, () => {});
+  }
+
+  /**
+   * Transfers the leadership if it leads, and stops. It stays a member. Errors go to `stopped`.
+   *
+   * @example
+   * await node.close();
+   */
+  close(): Promise<void> {
+    this.#closing ??= this.#node.stop().then(
+      () => this.#stopped.resolve(this.#failure),
+      (error: unknown) => this.#stopped.resolve(this.#failure ?? QuorliteError.from(error, 'disk')),
+    );
+    return this.#closing;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  get #node(): OpenedNode {
+    return must(this.#opened, () => 'Create a node with RaftNode.open');
+  }
+
+  /** Repeats an attempt that found no leader; with a key also one whose outcome is unknown. */
+  async #retry(what: string, options: ProposeOptions, attempt: Attempt): Promise<Uint8Array> {
+    const { clock } = this.#node;
+    const { timeoutMs = TIMEOUT_MS, key = '' } = options;
+    if (!(timeoutMs > 0 && timeoutMs < 2 ** 31)) throw new RangeError('timeoutMs is out of range');
+    const deadline = clock.now() + timeoutMs;
+    let unknown: string | null = null;
+    this.#calls++;
+    try {
+      for (;;) {
+        const result = await this.#attempt(attempt, Math.max(1, Math.ceil(deadline - clock.now())));
+        if (typeof result !== 'string') return result;
+        const isUnknown = result.startsWith('unknown-outcome:');
+        // A later refusal does not undo an attempt that may have been applied.
+        if (isUnknown) unknown = result;
+        const mayRepeat = isUnknown ? key !== '' : /^not?-leader:/.test(result);
+        if (!mayRepeat || clock.now() + RETRY_MS >= deadline) {
+          const [code, reason = ''] = (unknown ?? result).split(/: (.*)/s);
+          const message = reason.startsWith('Cannot') ? reason : `Cannot ${what}: ${reason}`;
+          throw new QuorliteError(code as ErrorCode, message, { cause: this.#failure });
+        }
+        await new Promise<void>((resolve) => void clock.after(RETRY_MS, resolve));
+      }
+    } finally {
+      this.#calls--;
+    }
+  }
+
+  /** Resolves with the result, or with `code: message`. */
+  #attempt(attempt: Attempt, timeoutMs: number): Promise<Uint8Array | string> {
+    return new Promise((resolve) => {
+      if (this.#closing !== null) resolve('stopping: the node has stopped');
+      else if (this.#calls > CALLS_MAX) resolve('overloaded: too many calls are waiting');
+      else if (this.#entered === null) resolve('no-leader: this node has not joined a cluster yet');
+      else attempt(this.#entered, timeoutMs, (error, body) => resolve(error ?? body));
+    });
+  }
+}

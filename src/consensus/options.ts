@@ -1,0 +1,81 @@
+import { QuorliteError } from '../base/errors.ts';
+import type { Address, NodeId } from '../base/ids.ts';
+import { type Logger, silentLogger } from '../base/logger.ts';
+import { VERSION } from '../base/version.ts';
+import type { OpenNodeOptions, SystemPorts } from '../host/open-node.ts';
+import { PLAIN_PARTICIPATION } from '../host/participation.ts';
+import type { StateMachine } from './state-machine.ts';
+
+/** The options of `RaftNode.open`. */
+export interface RaftNodeOptions {
+  /** In its initial state; the node restores it from the directory. */
+  readonly machine: StateMachine;
+  /** Holds the log and the snapshots. It is created when missing. */
+  readonly directory: string;
+  /** `host:port`, where other nodes reach this one. Missing: the node stays alone. */
+  readonly address?: Address;
+  /** Where it listens. Default: `address`. */
+  readonly listen?: Address;
+  /** Default: `address`. */
+  readonly id?: NodeId;
+  /** The addresses of all nodes that form a new cluster, equal on each of them. */
+  readonly founders?: readonly Address[];
+  /** Addresses of members of a running cluster, for a node that is added to it. */
+  readonly join?: readonly Address[];
+  /** A replica applies commands but does not vote. Default: `voter`. */
+  readonly role?: 'voter' | 'replica';
+  /** Nodes prove to each other that they know it. Without one, any process can join. */
+  readonly secret?: string | null;
+  /** The time without a heartbeat before an election starts. Default: 1000. */
+  readonly electionTimeoutMs?: number;
+  /** The size of the log that causes a snapshot; half of it is then kept. Default: 32 MiB. */
+  readonly compactBytes?: number;
+  readonly logger?: Logger;
+  readonly ports?: Partial<SystemPorts>;
+}
+
+/** Completes the options. @throws {QuorliteError} `configuration` */
+export function hostOptions(
+  given: RaftNodeOptions,
+): Omit<OpenNodeOptions, 'openMachine' | 'events'> {
+  const { address = null, founders = [], join = [] } = given;
+  const { electionTimeoutMs = 1000, compactBytes = 32 * 1024 * 1024 } = given;
+  if (founders.length > 0 && (join.length > 0 || !founders.includes(address ?? ''))) {
+    refuse('`founders` must include `address`, and cannot be combined with `join`');
+  }
+  if (join.length > 0 && address === null) refuse('`join` needs `address`');
+  if (!(electionTimeoutMs > 0 && compactBytes > 0)) {
+    refuse('`electionTimeoutMs` and `compactBytes` must be positive');
+  }
+  return {
+    ...PLAIN_PARTICIPATION,
+    role: given.role ?? 'voter',
+    directory: given.directory,
+    id: given.id ?? null,
+    peerAddress: given.listen ?? address,
+    peerAdvertise: given.listen === undefined ? null : address,
+    clientAddress: '',
+    join: [...founders, ...join],
+    bootstrapExpect: new Set(founders).size,
+    isGuided: false,
+    initialData: null,
+    clusterSecret: given.secret ?? null,
+    peerTls: null,
+    electionTimeoutMs,
+    heartbeatIntervalMs: electionTimeoutMs / 10,
+    // The machine runs in the cluster's own group, which never sleeps.
+    sleepAfterMs: 60_000,
+    compactBytes,
+    trailingBytes: compactBytes / 2,
+    persist: null,
+    syncDelayMs: 0,
+    logger: given.logger ?? silentLogger,
+    version: VERSION,
+    entryFormat: 1,
+    ports: given.ports ?? {},
+  };
+}
+
+function refuse(reason: string): never {
+  throw new QuorliteError('configuration', `Cannot open a Raft node: ${reason}`);
+}

@@ -1,0 +1,35 @@
+import type { Index } from '../raft/entry.ts';
+
+/**
+ * The state that an application replicates. All methods are synchronous, and an exception from one
+ * of them stops the node.
+ *
+ * @example
+ * let count = 0;
+ * const machine = {
+ *   apply: () => Buffer.from(String(++count)),
+ *   snapshot: () => Buffer.from(String(count)),
+ *   restore: (bytes) => void (count = Number(Buffer.from(bytes))),
+ * };
+ */
+export interface StateMachine {
+  /**
+   * Executes a committed command and returns its result. Both the result and the new state must
+   * depend only on the old state and the arguments. It must not modify the arguments.
+   */
+  apply(command: Uint8Array, context: CommandContext): Uint8Array;
+  /** Returns the whole state. */
+  snapshot(): Uint8Array;
+  /** Replaces the whole state by a result of `snapshot`, possibly that of another node. */
+  restore(snapshot: Uint8Array): void;
+}
+
+/** What the log holds besides a command. It is equal on all nodes, and after a restart. */
+export interface CommandContext {
+  /** The position in the log. Commands that reach the leader together share it. */
+  readonly index: Index;
+  /** Milliseconds since 1970 on the leader. It can go back when the leader changes. */
+  readonly timeMs: number;
+  /** 16 random bytes that the leader drew for this command. */
+  readonly seed: Uint8Array;
+}

@@ -1,0 +1,129 @@
+import { setTimeout as delay } from 'node:timers/promises';
+
+import { Client, connectivityState, credentials, Metadata, status } from '@grpc/grpc-js';
+
+import { must } from '../base/assert.ts';
+import { QuorliteError } from '../base/errors.ts';
+import type { Address } from '../base/ids.ts';
+import { newKey } from '../consensus/kept-results.ts';
+import { loadService } from '../grpc/proto.ts';
+import { type ClientCommandResponse, RAFT_SERVICE } from '../serve/grpc/resqlite.ts';
+import { KEY_METADATA, MEMBERS_METADATA } from './protocol.ts';
+
+/** The pauses between five rounds over all known nodes; together longer than an election. */
+const PAUSES_MS = [100, 400, 1500, 3000];
+const CONNECT_MS = 2000;
+/** Longer than a node waits for a majority. */
+const CALL_MS = 12_000;
+
+/** A shared connection would keep its backoff. Malformed UTF-8 triples the size of a result. */
+const CHANNEL = { 'grpc.use_local_subchannel_pool': 1, 'grpc.max_receive_message_length': 2 ** 23 };
+
+const RETRIED = new Set([status.FAILED_PRECONDITION, status.UNAVAILABLE, status.UNKNOWN]);
+const METHOD = must(loadService(RAFT_SERVICE)['ClientCommand'], () => 'ClientCommand is missing');
+
+/** The argument of `ClientCommand`. */
+export type ClientRequest = { readonly command: string } | { readonly query: string };
+
+/** Sends one request at a time to the leader, which it finds by itself. */
+export class ResqliteClient {
+  /** Other servers ignore keys, so a command must not be sent to them twice. */
+  #supportsKeys = false;
+  #members: readonly Address[];
+  #current: { readonly address: Address; readonly client: Client } | null = null;
+
+  constructor(servers: readonly Address[]) {
+    this.#members = servers;
+  }
+
+  /**
+   * Resolves with the rows as text. All attempts have the same key.
+   *
+   * @throws {QuorliteError} `sql`, `no-leader`, or `unknown-outcome` when it may have been applied
+   */
+  async send(request: ClientRequest): Promise<string> {
+    const key = newKey();
+    const pauses = [...PAUSES_MS];
+    const tried = new Set<Address>();
+    let isUnknown = false;
+    let reason = '';
+    for (let hint = this.#current?.address ?? ''; ;) {
+      const address = [hint, ...this.#members].find((one) => one !== '' && !tried.has(one));
+      if (address === undefined) {
+        if (pauses.length === 0) break;
+        await delay(pauses.shift());
+        tried.clear();
+        continue;
+      }
+      tried.add(address);
+      const response = await this.#call(address, request, key);
+      const code = response.responseStatus;
+      ({ newLeaderId: hint, queryResponse: reason } = response);
+      if (code === status.OK) return reason;
+      if (code === status.ABORTED) throw new QuorliteError('sql', reason);
+      isUnknown ||= code === status.UNKNOWN && 'command' in request;
+      if (!RETRIED.has(code) || (isUnknown && !this.#supportsKeys)) break;
+    }
+    if (!isUnknown) throw new QuorliteError('no-leader', `not executed: ${reason}`);
+    const advice = 'unknown outcome; check whether the command was applied before you repeat it';
+    throw new QuorliteError('unknown-outcome', `${advice} (${reason})`);
+  }
+
+  close(): void {
+    this.#current?.client.close();
+    this.#current = null;
+  }
+
+  async #call(
+    address: Address,
+    request: ClientRequest,
+    key: string,
+  ): Promise<ClientCommandResponse> {
+    const fail = (responseStatus: status, queryResponse: string): ClientCommandResponse => {
+      this.close();
+      return { responseStatus, queryResponse, newLeaderId: '' };
+    };
+    const client = await this.#connect(address);
+    if (client === null) return fail(status.UNAVAILABLE, `cannot connect to ${address}`);
+    const metadata = new Metadata();
+    metadata.set(KEY_METADATA, key);
+    const { promise, resolve } = Promise.withResolvers<ClientCommandResponse>();
+    const call = client.makeUnaryRequest(
+      METHOD.path,
+      METHOD.requestSerialize,
+      (bytes) => METHOD.responseDeserialize(bytes) as ClientCommandResponse,
+      request,
+      metadata,
+      { deadline: Date.now() + CALL_MS },
+      (error, response) =>
+        resolve(response ?? fail(status.UNKNOWN, `${address}: ${error?.details}`)),
+    );
+    call.on('metadata', (received: Metadata) => {
+      const members = received.get(MEMBERS_METADATA).join(',');
+      if (members === '') return;
+      this.#supportsKeys = true;
+      this.#members = members.split(',').map((member) => member.trim());
+    });
+    return await promise;
+  }
+
+  /** Connects before anything is sent: after a failure here, the outcome is known. */
+  async #connect(address: Address): Promise<Client | null> {
+    if (this.#current?.address !== address) this.close();
+    this.#current ??= {
+      address,
+      client: new Client(address, credentials.createInsecure(), CHANNEL),
+    };
+    const { client } = this.#current;
+    const channel = client.getChannel();
+    const deadline = Date.now() + CONNECT_MS;
+    for (;;) {
+      const state = channel.getConnectivityState(true);
+      if (state === connectivityState.READY) return client;
+      if (state === connectivityState.TRANSIENT_FAILURE || Date.now() >= deadline) return null;
+      await new Promise((resolve) => {
+        channel.watchConnectivityState(state, deadline, resolve);
+      });
+    }
+  }
+}

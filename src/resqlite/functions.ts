@@ -1,0 +1,49 @@
+import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { pathToFileURL } from 'node:url';
+
+import { equalBytes, NO_BYTES } from '../base/bytes.ts';
+import { QuorliteError } from '../base/errors.ts';
+import type { CommandContext } from '../consensus/index.ts';
+import type { SqlFunction } from '../engine/sql-functions.ts';
+import { refused } from '../functions/check.ts';
+import { loadFunctions } from '../functions/load.ts';
+import { StatementMachine } from './statement-machine.ts';
+
+const FINGERPRINT_BYTES = 8;
+
+/** A command begins with a fingerprint of the leader's functions, and runs with those only. */
+export class MachineWithFunctions extends StatementMachine {
+  readonly #fingerprint: Uint8Array;
+
+  /** `file`: the module with the functions, or null. @throws {QuorliteError} `configuration` */
+  static async load(file: string | null): Promise<MachineWithFunctions> {
+    if (file === null) return new MachineWithFunctions([], NO_BYTES);
+    const functions = await loadFunctions(pathToFileURL(file).href, (all) => {
+      const unsafe = all.find(({ isDeterministic }) => !isDeterministic);
+      if (unsafe)
+        throw refused(unsafe.name, 'every node calls it, so it needs `deterministic: true`');
+      // A function that SQLite rejects must stop the start, not the first command.
+      new StatementMachine(all).query('');
+    });
+    return new MachineWithFunctions(functions, readFileSync(file));
+  }
+
+  constructor(functions: readonly SqlFunction[], source: Uint8Array) {
+    super(functions);
+    this.#fingerprint = createHash('sha256').update(source).digest().subarray(0, FINGERPRINT_BYTES);
+  }
+
+  /** The command that executes `sql`. */
+  commandOf(sql: string): Uint8Array {
+    return Buffer.concat([this.#fingerprint, Buffer.from(sql)]);
+  }
+
+  override apply(command: Uint8Array, context: CommandContext): Uint8Array {
+    if (!equalBytes(command.subarray(0, FINGERPRINT_BYTES), this.#fingerprint)) {
+      const reason = 'its leader had other functions. Start all nodes with the same -functions';
+      throw new QuorliteError('configuration', `Cannot apply entry ${context.index}: ${reason}`);
+    }
+    return super.apply(command.subarray(FINGERPRINT_BYTES), context);
+  }
+}

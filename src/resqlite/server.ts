@@ -1,0 +1,116 @@
+import type { Socket } from 'node:net';
+
+import { Metadata, ServerCredentials } from '@grpc/grpc-js';
+
+import { decodeText } from '../base/bytes.ts';
+import { QuorliteError } from '../base/errors.ts';
+import type { Logger } from '../base/logger.ts';
+import { NodeDisk, RaftNode, type RaftNodeOptions, TcpTransport } from '../consensus/index.ts';
+import { makeServer } from '../grpc/listener.ts';
+import { type ResqliteRequest, resqliteServices } from '../serve/grpc/resqlite.ts';
+import { NotLeaderError } from '../serve/grpc/status.ts';
+import { replaceFile } from '../storage/replace-file.ts';
+import { MachineWithFunctions } from './functions.ts';
+import { KEY_METADATA, MEMBERS_METADATA, REMOVE_COMMAND } from './protocol.ts';
+import type { Outcome } from './statement-machine.ts';
+
+/** Further connections of clients are closed at once. */
+const CONNECTIONS_MAX = 1024;
+
+/** How long answers may take to leave once the node has stopped. */
+const GRACE_MS = 1000;
+
+/** How a node is started. Its id is its address. */
+export interface ServerOptions extends Omit<RaftNodeOptions, 'machine' | 'ports' | 'id'> {
+  /** The path of a module with SQL functions, or null. */
+  readonly functions: string | null;
+  readonly logger: Logger;
+}
+
+/** A running node. */
+export interface Server {
+  readonly node: RaftNode;
+  /** Writes a snapshot, stops the node, and exports the database to `main.db`. */
+  stop(): Promise<void>;
+}
+
+/** Starts a node that serves other nodes and gRPC clients on one address. */
+export async function startServer(options: ServerOptions): Promise<Server> {
+  const machine = await MachineWithFunctions.load(options.functions);
+  const services = resqliteServices(
+    async (request) => answer(await opening, machine, request),
+    options.logger,
+  );
+  const injector = makeServer({ services }).createConnectionInjector(
+    ServerCredentials.createInsecure(),
+  );
+  const sockets = new Set<Socket>();
+  const onHttp2 = (socket: Socket): void => {
+    sockets.add(socket.once('close', () => sockets.delete(socket)));
+    if (sockets.size > CONNECTIONS_MAX) socket.destroy();
+    else injector.injectConnection(socket);
+  };
+  /** Its listener closes only when the connections of clients have closed, too. */
+  class SharedTransport extends TcpTransport {
+    override close(): Promise<void> {
+      injector.destroy();
+      const grace = setTimeout(() => {
+        for (const socket of sockets) socket.destroy();
+      }, GRACE_MS);
+      return super.close().finally(() => clearTimeout(grace));
+    }
+  }
+  const opening: Promise<RaftNode> = RaftNode.open({
+    ...options,
+    machine,
+    ports: { transport: (tcp) => new SharedTransport({ ...tcp, onHttp2 }) },
+  });
+  const node = await opening;
+  const stop = async (): Promise<void> => {
+    await node.compact();
+    await node.close();
+    if ((await node.stopped) !== null) return;
+    replaceFile(new NodeDisk(), `${options.directory}/main.db`, machine.file);
+  };
+  return { node, stop };
+}
+
+async function answer(
+  node: RaftNode,
+  machine: MachineWithFunctions,
+  { kind, sql, database, call }: ResqliteRequest,
+): Promise<string[][]> {
+  const metadata = new Metadata();
+  metadata.set(MEMBERS_METADATA, node.members.map(({ address }) => address).join(','));
+  call.sendMetadata(metadata);
+  if (database !== '' && database !== 'main') {
+    throw new QuorliteError(
+      'unknown-database',
+      `Cannot use ${database}: the only database is main`,
+    );
+  }
+  if (node.leader !== node.id) {
+    throw new NotLeaderError(node.members.find(({ id }) => id === node.leader)?.address ?? '');
+  }
+  if (kind === 'query') {
+    await node.read();
+    return rowsOf(machine.query(sql));
+  }
+  const [, removed] = REMOVE_COMMAND.exec(sql.trim()) ?? [];
+  if (removed !== undefined) {
+    await node.read();
+    const ids = node.members.map(({ id }) => id);
+    // Not an error: this may be a repetition after a lost reply.
+    if (!ids.includes(removed)) return [[`Not a member. The members are ${ids.join(', ')}`]];
+    await node.remove(removed);
+    return [];
+  }
+  const key = String(call.metadata.get(KEY_METADATA)[0] ?? '');
+  const result = await node.propose(machine.commandOf(sql), { key });
+  return rowsOf(JSON.parse(decodeText(result)) as Outcome);
+}
+
+function rowsOf(outcome: Outcome): string[][] {
+  if ('error' in outcome) throw new QuorliteError('sql', outcome.error);
+  return outcome.rows;
+}

@@ -1,0 +1,139 @@
+/**
+ * Statement replication, the example of `quorlite/raft`: a command is SQL text, and every node
+ * executes it. docs/raft.md lists what could make nodes differ, and how this file prevents it.
+ */
+
+import { ByteReader, ByteWriter, decodeText, encodeText } from '../base/bytes.ts';
+import type { CommandContext, StateMachine } from '../consensus/index.ts';
+import type { Connection } from '../engine/connection.ts';
+import { RESULT, SqliteError } from '../engine/errors.ts';
+import { MemoryFiles } from '../engine/memory-files.ts';
+import { loadModule } from '../engine/module.ts';
+import type { SqlFunction } from '../engine/sql-functions.ts';
+import { Sqlite } from '../engine/sqlite.ts';
+import type { Statement } from '../engine/statement.ts';
+import { STACK_BYTES_MAX } from '../execute/guard.ts';
+import { usePragma } from '../execute/pragmas.ts';
+
+/** The rows of all statements as text, or the first error. */
+export type Outcome = { readonly rows: string[][] } | { readonly error: string };
+
+// Limits count steps and bytes, never time, so a command fails at the same point on every node.
+const STEPS_MAX = 20_000_000;
+const TEXT_BYTES_MAX = 2 ** 21;
+/** 256 MiB of working memory, and a database of that size. */
+const LIMITS = 'PRAGMA hard_heap_limit = 268435456; PRAGMA max_page_count = 32768';
+
+const SQLITE = { ok: 0, deny: 1, ignore: 2, pragma: 19, read: 20, attach: 24, limitLength: 0 };
+const FILE = 'main.db';
+
+/** A SQLite database in memory. The result of a command is an `Outcome` as JSON. */
+export class StatementMachine implements StateMachine {
+  readonly #files = new MemoryFiles();
+  readonly #sqlite: Sqlite;
+  /** Null outside of a command. */
+  #context: CommandContext | null = null;
+  #lastRowid = 0n;
+  #foreignKeys = 0;
+
+  constructor(functions: readonly SqlFunction[] = []) {
+    this.#sqlite = new Sqlite({
+      module: loadModule(),
+      heapBytesMax: 2 ** 30,
+      countsMemory: true,
+      files: this.#files,
+      functions,
+      clock: () => this.#context?.timeMs ?? Date.now(),
+      random: (into) =>
+        into.set(Buffer.alloc(into.length, this.#context?.seed ?? crypto.randomUUID())),
+    });
+  }
+
+  /** The database as a standard SQLite file. */
+  get file(): Uint8Array {
+    return this.#files.read(FILE);
+  }
+
+  apply(command: Uint8Array, context: CommandContext): Uint8Array {
+    return encodeText(JSON.stringify(this.#run(decodeText(command), context)));
+  }
+
+  /** Executes statements that only read, on this node alone. */
+  query(sql: string): Outcome {
+    return this.#run(sql, null);
+  }
+
+  snapshot(): Uint8Array {
+    return new ByteWriter().i64(this.#lastRowid).u8(this.#foreignKeys).raw(this.file).view();
+  }
+
+  restore(snapshot: Uint8Array): void {
+    const reader = new ByteReader(snapshot);
+    this.#lastRowid = reader.i64();
+    this.#foreignKeys = reader.u8();
+    this.#files.write(FILE, reader.raw(reader.left));
+  }
+
+  #run(sql: string, context: CommandContext | null): Outcome {
+    this.#context = context;
+    // A connection has state that no snapshot contains, so each command gets a new one.
+    const connection = this.#sqlite.open(FILE, { readOnly: context === null });
+    try {
+      this.#sqlite.reseed();
+      connection.lastInsertRowid = this.#lastRowid;
+      connection.exec(`${LIMITS}; PRAGMA foreign_keys = ${this.#foreignKeys}`);
+      restrict(connection);
+      const rows = execute(connection, sql);
+      if (connection.inTransaction) return { error: 'rolled back: the command has no COMMIT' };
+      if (context === null) return { rows };
+      connection.setAuthorizer(null);
+      this.#lastRowid = connection.lastInsertRowid;
+      this.#foreignKeys = Number(execute(connection, 'PRAGMA foreign_keys')[0]?.[0]);
+      return { rows };
+    } catch (error) {
+      // An error with a cause comes from this process. Other nodes may not have it: stop this one.
+      if (!(error instanceof SqliteError) || error.cause !== undefined) throw error;
+      const isLong = error.primary === RESULT.interrupt;
+      return { error: isLong ? `interrupted after ${STEPS_MAX} steps` : error.message };
+    } finally {
+      connection.close();
+    }
+  }
+}
+
+function restrict(connection: Connection): void {
+  let steps = 0;
+  connection.setLimit(SQLITE.limitLength, TEXT_BYTES_MAX);
+  connection.setProgress(1000, () => (steps += 1000) > STEPS_MAX);
+  connection.setAuthorizer((action, first, second) => {
+    const name = first ?? '';
+    // Nested views and triggers can exhaust time and stack while a statement is prepared.
+    if ((steps += 20) > STEPS_MAX || connection.stackBytes > STACK_BYTES_MAX) return SQLITE.deny;
+    // Only VACUUM needs a second database, which has no name.
+    if (action === SQLITE.attach && first !== '') return SQLITE.deny;
+    // These tables show addresses and sizes in this process's memory.
+    if (action === SQLITE.read && /^(?:bytecode|sqlite_stmt)$/i.test(name)) return SQLITE.deny;
+    const isStorageSetting = action === SQLITE.pragma && usePragma(name, second).kind === 'answer';
+    return isStorageSetting ? SQLITE.ignore : SQLITE.ok;
+  });
+}
+
+function execute(connection: Connection, sql: string): string[][] {
+  const rows: string[][] = [];
+  let bytes = 0;
+  const textOf = (row: Statement, column: number): string => {
+    row.locate(column);
+    bytes += row.length + 3;
+    if (bytes > TEXT_BYTES_MAX) throw new SqliteError(RESULT.toobig, 'result too big: add a LIMIT');
+    return decodeText(row.bytes.subarray(row.start, row.start + row.length));
+  };
+  for (let at = 0; at < sql.length;) {
+    const { statement, end } = connection.prepare(sql, at);
+    while (statement?.step() === true) {
+      rows.push(Array.from({ length: statement.columnCount }, (_, i) => textOf(statement, i)));
+    }
+    statement?.finalize();
+    at = end;
+  }
+  return rows;
+}
