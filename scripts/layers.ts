@@ -19,6 +19,8 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   trace: { imports: ['base'] },
 
   raft: { imports: ['base'], pure: true },
+  // Shares the log, the effects and their bookkeeping with `raft`.
+  chain: { imports: ['base', 'raft'], pure: true },
   sql: { imports: [], pure: true },
   command: { imports: ['base'], pure: true },
   result: { imports: ['base'], pure: true },
@@ -32,7 +34,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   tls: { imports: ['base'] },
   // Loads the gRPC packages, so other layers import it only when gRPC is asked for.
   grpc: { imports: ['base'] },
-  peer: { imports: ['base', 'raft', 'tls'] },
+  peer: { imports: ['base', 'raft', 'chain', 'tls'] },
   // Writers of results read rows from the engine's heap through an interface of `result`.
   engine: { imports: ['base', 'result'] },
   // Page versions are files to SQLite (`engine`), and end up on the disk (`storage`).
@@ -42,7 +44,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   // Converts values of JavaScript and SQLite by the rules of `command`, as `api` does.
   functions: { imports: ['base', 'command', 'engine'] },
 
-  replica: { imports: ['base', 'raft', 'storage', 'peer'] },
+  replica: { imports: ['base', 'raft', 'chain', 'storage', 'peer'] },
   // The replica's port for a database, with everything above behind it.
   machine: {
     imports: [
@@ -60,7 +62,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     ],
   },
   // The host makes cores (`raft`) for its replicas and reads their configurations.
-  host: { imports: ['base', 'raft', 'storage', 'tls', 'peer', 'replica'] },
+  host: { imports: ['base', 'raft', 'chain', 'storage', 'tls', 'peer', 'replica'] },
   // `quorlite/raft`: exports the core and its ports, and runs an application's machine on a host.
   consensus: { imports: ['base', 'raft', 'storage', 'peer', 'replica', 'host'] },
 
@@ -88,7 +90,18 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   // Reads its table from results (`result`), also that of a node that does not run (`machine`); a
   // group has founders (`raft`) and a node (`host`). Writes files as `api` does.
   catalog: {
-    imports: ['base', 'raft', 'command', 'result', 'access', 'machine', 'host', 'db', 'api'],
+    imports: [
+      'base',
+      'raft',
+      'chain',
+      'command',
+      'result',
+      'access',
+      'machine',
+      'host',
+      'db',
+      'api',
+    ],
   },
 
   // Statements (`command`) and result formats (`result`) are what a protocol asks `db` with. Hrana

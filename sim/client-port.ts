@@ -92,7 +92,7 @@ export function makeClientPort(parts: Parts): ClientPort {
   const verification = new Verification({ ...common, machine: machine ?? NO_DATA });
   return {
     verify: (request, settle) => {
-      verification.verify(replica.raft.config.members, request, settle);
+      verification.verify(replica.core.config.members, request, settle);
     },
     ask: ({ op, level, timeoutMs, freshnessMs, key }, done) => {
       const work = workOfOp(op);
@@ -178,7 +178,7 @@ function makeReading(parts: Parts, questions: Questions): Reading {
         return () => {};
       },
     },
-    leaderContactAgeMs: () => replica.raft.leaderContactAge(clock.now()),
+    leaderContactAgeMs: () => replica.core.leaderContactAge(clock.now()),
   });
   const read = reading.read.bind(reading);
   reading.read = (request, settle) => {

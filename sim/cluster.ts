@@ -1,6 +1,7 @@
 import type { NodeId } from '../src/base/ids.ts';
 import { CLUSTER_GROUP, FIRST_GROUP } from '../src/host/node-ports.ts';
 import type { Packet } from '../src/peer/transport.ts';
+import { SimulatedCatalog } from './chain/catalog.ts';
 import { type Coverage, type Counter, noCoverage } from './counters.ts';
 import { Events } from './events.ts';
 import { SimulatedGroup } from './group.ts';
@@ -65,10 +66,14 @@ export class Cluster {
     const { events, chance, network, count, trace, trail } = this;
     const kind = kindOf(setup.machine, mutation);
     const unasked = mutation?.unasked ?? [];
-    this.groups = (setup.groups === 2 ? [CLUSTER_GROUP, FIRST_GROUP] : [CLUSTER_GROUP]).map(
-      (id) => new SimulatedGroup({ id, kind, setup, events, trace: trail, count, unasked }),
-    );
-    this.main = this.groups[0] as SimulatedGroup;
+    const common = { kind, setup, events, trace: trail, count, unasked };
+    this.main = new SimulatedGroup({ ...common, id: CLUSTER_GROUP, chain: null });
+    const chain =
+      setup.chain === undefined ? null : new SimulatedCatalog(this.main.truth, setup.chain);
+    this.groups =
+      setup.groups === 1
+        ? [this.main]
+        : [this.main, new SimulatedGroup({ ...common, id: FIRST_GROUP, chain })];
     const { groups } = this;
     const around = { events, chance, network, setup, kind, groups, mutation, count, trace };
     const founders = Array.from({ length: setup.nodes }, (_, number) => addressOf(number));
@@ -146,7 +151,7 @@ export class Cluster {
   }
 
   #groupOf(packet: Packet): SimulatedGroup {
-    const id = packet.kind === 'raft' ? packet.group : CLUSTER_GROUP;
+    const id = packet.kind === 'raft' || packet.kind === 'note' ? packet.group : CLUSTER_GROUP;
     return this.groups.find((group) => group.id === id) ?? this.main;
   }
 

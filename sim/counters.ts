@@ -43,10 +43,16 @@ export const COUNTERS = [
   'verificationsPartial',
   'groupsAsleep',
   'witnessTransfers',
+  'versionQueries',
+  'removalsAcknowledged',
 ] as const;
 
 /** What only happens with SQLite: the model executes every request that comes. */
 export const SQLITE_ONLY: ReadonlySet<Counter> = new Set<Counter>(['repeatedWrites']);
+
+/** What only happens with a chain, and what never does. */
+export const CHAIN_ONLY: readonly Counter[] = ['versionQueries', 'removalsAcknowledged'];
+export const RAFT_ONLY: readonly Counter[] = ['groupsAsleep', 'witnessTransfers'];
 
 /** The name of a counter. */
 export type Counter = (typeof COUNTERS)[number];

@@ -1,4 +1,6 @@
 import type { GroupId } from '../src/base/ids.ts';
+import type { SimulatedCatalog } from './chain/catalog.ts';
+import { chainInvariants } from './chain/invariants.ts';
 import type { Counter } from './counters.ts';
 import type { Events } from './events.ts';
 import { stepInvariants } from './invariants/all.ts';
@@ -13,12 +15,17 @@ import { Truth } from './truth.ts';
 import type { WatchedNode } from './watch.ts';
 import { Watch } from './watching.ts';
 
+/** A chain has no configuration entries and no quorum. */
+const RAFT_RULES = new Set(['I9', 'I17']);
+
 /** One replicated log of the cluster, with the judges that watch it. */
 export class SimulatedGroup {
   readonly id: GroupId;
   readonly truth: Truth = new Truth();
   readonly comparisons: Comparisons = new Comparisons();
   readonly watch: Watch;
+  /** Null: it is a group of Raft. */
+  readonly chain: SimulatedCatalog | null;
   /** It stays in memory on nodes that start from now on. */
   staysAwake = false;
   /** What each node has of it, by its number. */
@@ -28,6 +35,7 @@ export class SimulatedGroup {
 
   constructor(options: {
     readonly id: GroupId;
+    readonly chain: SimulatedCatalog | null;
     readonly kind: MachineKind;
     readonly setup: Setup;
     readonly events: Events;
@@ -39,6 +47,14 @@ export class SimulatedGroup {
     const { id, kind, setup, events, trace, count, unasked } = options;
     const { truth } = this;
     this.id = id;
+    this.chain = options.chain;
+    const invariants =
+      options.chain === null
+        ? [...stepInvariants(kind), leaseExclusion(this)]
+        : [
+            ...stepInvariants(kind).filter((one) => !RAFT_RULES.has(one.id)),
+            ...chainInvariants(this, options.chain),
+          ];
     this.watch = new Watch({
       world: {
         nodes: this.#nodes,
@@ -46,9 +62,7 @@ export class SimulatedGroup {
         electionTimeoutMs: setup.electionTimeoutMs,
         now: () => events.now,
       },
-      invariants: [...stepInvariants(kind), leaseExclusion(this)].filter(
-        (invariant) => !unasked.includes(invariant.id),
-      ),
+      invariants: invariants.filter((invariant) => !unasked.includes(invariant.id)),
       oracle: new Oracle(truth, setup.keys),
       trace,
       events,

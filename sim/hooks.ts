@@ -13,6 +13,7 @@ export function hooksOf(invariants: readonly Invariant[]): Hooks {
     onCore: invariants.flatMap((one) => one.onCore?.bind(one) ?? []),
     onApply: invariants.flatMap((one) => one.onApply?.bind(one) ?? []),
     onSend: invariants.flatMap((one) => one.onSend?.bind(one) ?? []),
+    onForward: invariants.flatMap((one) => one.onForward?.bind(one) ?? []),
     onReceive: invariants.flatMap((one) => one.onReceive?.bind(one) ?? []),
     onTurn: invariants.flatMap((one) => one.onTurn?.bind(one) ?? []),
     onRestart: invariants.flatMap((one) => one.onRestart?.bind(one) ?? []),

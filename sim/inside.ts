@@ -1,4 +1,6 @@
 import { must } from '../src/base/assert.ts';
+import type { Chain } from '../src/chain/chain.ts';
+import { ChainState } from '../src/chain/state.ts';
 import type { Raft } from '../src/raft/raft.ts';
 import { type Leader, State } from '../src/raft/state.ts';
 import { Execution } from '../src/replica/execution.ts';
@@ -12,12 +14,18 @@ export function stateOf(raft: Raft): State {
   return lastState(() => raft.status());
 }
 
+/** The same for a chain. */
+export function chainStateOf(chain: Chain): ChainState {
+  return lastChainState(() => chain.role);
+}
+
 /** The part of a replica that executes commands. */
 export function executionOf(replica: Replica): Execution {
   return lastExecution(() => replica.isReady);
 }
 
 const lastState = listen(State.prototype, 'config');
+const lastChainState = listen(ChainState.prototype, 'leadership');
 const lastExecution = listen(Execution.prototype, 'ready');
 
 /**

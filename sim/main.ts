@@ -40,7 +40,8 @@ function main(): void {
       return;
     }
     case 'mutations':
-      if (!proveMutations(options.mutation)) process.exitCode = 1;
+      if (!proveMutations(options.mutation ?? (options.protocol === 'chain' ? 'chain-' : null)))
+        process.exitCode = 1;
   }
 }
 
@@ -100,8 +101,8 @@ function flagsOf({ mutation, machine }: SimOptions): string {
   return machine === 'model' ? bug : `${bug} --machine ${machine}`;
 }
 
-function wishesOf({ nodes, machine }: SimOptions): Wishes {
-  return { machine, ...(nodes === null ? {} : { nodes }) };
+function wishesOf({ nodes, machine, protocol }: SimOptions): Wishes {
+  return { machine, protocol, ...(nodes === null ? {} : { nodes }) };
 }
 
 function choicesOf(options: SimOptions): RunOptions {

@@ -19,11 +19,13 @@ export interface Proof {
 export function findMutation(mutation: Mutation, seedsMax: number = mutation.seeds): Proof {
   for (let seed = 1; seed <= seedsMax; seed++) {
     const nodes = mutation.setup?.nodes;
-    const plan = drawPlan(seed, nodes === undefined ? {} : { nodes });
+    const protocol = mutation.setup?.chain === undefined ? 'raft' : 'chain';
+    const plan = drawPlan(seed, { protocol, ...(nodes === undefined ? {} : { nodes }) });
     const setup = { ...plan.setup, ...mutation.setup };
     // After the healing, stability counts: a fault would be found without the bug, too.
-    const more = (mutation.faults ?? []).filter(({ at }) => at < setup.safetyMs);
-    const faults = [...plan.faults, ...more].toSorted((l, r) => l.at - r.at);
+    const faults = [...plan.faults, ...(mutation.faults ?? [])]
+      .filter(({ at }) => at < setup.safetyMs)
+      .toSorted((l, r) => l.at - r.at);
     const bent = { ...plan, setup, faults };
     const { failure } = run(bent, { mutation });
     if (failure === null) continue;
@@ -34,9 +36,9 @@ export function findMutation(mutation: Mutation, seedsMax: number = mutation.see
   return { name: mutation.name, found: null, by: '' };
 }
 
-/** Finds all of them, or the one named, and prints the list; whether none escaped. */
+/** Finds those whose names begin with `name`, or all, and prints them; whether none escaped. */
 export function proveMutations(name: string | null): boolean {
-  const chosen = MUTATIONS.filter((mutation) => name === null || mutation.name === name);
+  const chosen = MUTATIONS.filter((mutation) => mutation.name.startsWith(name ?? ''));
   let escaped = 0;
   for (const mutation of chosen) {
     const { found, by } = findMutation(mutation);

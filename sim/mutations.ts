@@ -12,6 +12,7 @@ import type { Replica } from '../src/replica/replica.ts';
 import type { Disk } from '../src/storage/disk.ts';
 import type { MachineDisk } from './disk.ts';
 import type { MachineRule } from './model-machine.ts';
+import { chainMutations } from './mutations/chain.ts';
 import { coreMutations } from './mutations/core.ts';
 import { executionMutations } from './mutations/execution.ts';
 import { machineMutations } from './mutations/machine.ts';
@@ -72,4 +73,5 @@ export const MUTATIONS: readonly Mutation[] = [
   ...coreMutations,
   ...promiseMutations,
   ...ruleMutations,
+  ...chainMutations,
 ];

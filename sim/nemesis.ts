@@ -103,6 +103,13 @@ export class Nemesis {
         if (node !== null && !this.#isCareful()) damagePage(this.#cluster, node);
         return;
       }
+      case 'chain-order': {
+        const { nodes, groups } = this.#cluster;
+        const order = fault.order.flatMap((number) => nodes[number]?.id ?? []);
+        for (const { chain } of groups)
+          if (chain !== null) chain.policy = { ...chain.policy, order };
+        return;
+      }
       case 'verify':
         verify(this.#cluster, this.#find(fault.node), fault.forMs);
     }
@@ -388,7 +395,11 @@ export class Nemesis {
 
   #find(target: Target): SimulatedNode | null {
     if (target === 'leader') return this.#cluster.leader();
-    return this.#cluster.nodes[target] ?? null;
+    const { nodes, groups } = this.#cluster;
+    if (typeof target === 'number') return nodes[target] ?? null;
+    const order = groups[1]?.chain?.newest?.order ?? [];
+    const member = order.at({ head: 0, middle: order.length >> 1, tail: -1 }[target]);
+    return nodes.find(({ id }) => id === member?.id) ?? null;
   }
 
   #later(afterMs: number, run: () => void): void {

@@ -10,7 +10,7 @@ import type { Events } from './events.ts';
 import type { Life } from './life.ts';
 import { type Chance, type Draw, STREAM, toBelow, toExponential } from './random.ts';
 import type { Weather } from './weather.ts';
-import { throughCodec } from './wire.ts';
+import { isOfCore, throughCodec } from './wire.ts';
 
 /** A connection on which nothing was heard for this long is dead (as in `peer/limits.ts`). */
 const SILENCE_MS = 5000;
@@ -288,7 +288,7 @@ export class SimulatedTransport implements Transport {
     const from = this.life.node;
     const roll = this.#network.nextRoll(from, receiver.life.node);
     const departs = this.life.time;
-    const mayRepeat = packet.kind === 'raft';
+    const mayRepeat = isOfCore(packet);
     const isLost = weather.lossPercent > 0 && toBelow(roll(0), 100) < weather.lossPercent;
     if (isLost && mayRepeat) return;
     const delay =
@@ -326,7 +326,7 @@ export class SimulatedTransport implements Transport {
       if (weather.isCut(this.life.node, transport.life.node)) {
         // What a connection promised to deliver is sent again until the connection is given up.
         const arrives = events.now + RETRANSMISSION_MS;
-        if (parcel.packet.kind !== 'raft') this.#deliver(end, { ...parcel, arrives });
+        if (!isOfCore(parcel.packet)) this.#deliver(end, { ...parcel, arrives });
         return;
       }
       observer.onDelivered(transport.life, from, parcel.packet);

@@ -8,6 +8,7 @@ export interface SimOptions {
   readonly seed: number;
   readonly nodes: number | null;
   readonly machine: 'model' | 'sqlite';
+  readonly protocol: 'raft' | 'chain';
   readonly file: string;
   readonly mutation: string | null;
   readonly shrink: boolean;
@@ -23,6 +24,7 @@ export const USAGE = `npm run sim -- [options]
   --seed N        run one seed twice and compare the traces
   --nodes N       this many founders instead of a drawn number
   --machine M     model or sqlite (model)
+  --protocol P    raft, or chain for a chain beside the cluster's group (raft)
   --shrink        make what fails small
   --replay FILE   run a saved plan
   --mutation M    with one deliberate bug
@@ -41,6 +43,7 @@ export function parseOptions(args: readonly string[], today: number): SimOptions
       seed: { type: 'string' },
       nodes: { type: 'string' },
       machine: { type: 'string', default: 'model' },
+      protocol: { type: 'string', default: 'raft' },
       shrink: { type: 'boolean', default: false },
       replay: { type: 'string' },
       mutation: { type: 'string' },
@@ -52,6 +55,9 @@ export function parseOptions(args: readonly string[], today: number): SimOptions
   });
   if (values.machine !== 'model' && values.machine !== 'sqlite') {
     throw new TypeError(`--machine is model or sqlite, not ${values.machine}`);
+  }
+  if (values.protocol !== 'raft' && values.protocol !== 'chain') {
+    throw new TypeError(`--protocol is raft or chain, not ${values.protocol}`);
   }
   const mode = values.mutations
     ? 'mutations'
@@ -66,6 +72,7 @@ export function parseOptions(args: readonly string[], today: number): SimOptions
     seed: numberOf(values.seed ?? values.from ?? String(today), 'seed'),
     nodes: values.nodes === undefined ? null : numberOf(values.nodes, 'nodes'),
     machine: values.machine,
+    protocol: values.protocol,
     file: values.replay ?? '',
     mutation: values.mutation ?? null,
     shrink: values.shrink,

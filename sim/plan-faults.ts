@@ -128,7 +128,10 @@ const KINDS: readonly Kind[] = [
       node: draw.below(setup.nodes),
       forMs: draw.between(1000, 8000),
       // A lease reckons with five percent (rho); without leases clocks may do what they like.
-      percent: setup.leases ? draw.between(98, 103) : draw.pick([50, 80, 120, 200]),
+      percent:
+        setup.leases || setup.chain !== undefined
+          ? draw.between(98, 103)
+          : draw.pick([50, 80, 120, 200]),
     }),
   },
   {
@@ -254,6 +257,16 @@ const KINDS: readonly Kind[] = [
       forMs: draw.pick([300, 2000]),
     }),
   },
+  {
+    percent: 50,
+    everyMs: 2000,
+    draw: (draw, at, { chain, nodes }) => {
+      const order = draw.shuffle(Array.from({ length: nodes }, (_, number) => number));
+      return chain === undefined
+        ? null
+        : { kind: 'chain-order', at, order: order.slice(draw.below(nodes + 1)) };
+    },
+  },
 ];
 
 /** Draws what goes wrong, in the order of time. */
@@ -349,6 +362,8 @@ function crash(
 }
 
 function target(draw: Draw, setup: Setup): Target {
+  if (setup.chain !== undefined && draw.percent(50))
+    return draw.pick(['head', 'middle', 'tail'] as const);
   return draw.percent(40) ? 'leader' : draw.below(setup.nodes);
 }
 

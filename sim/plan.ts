@@ -2,12 +2,13 @@
  * Everything that will go wrong in a run, drawn up front from the seed and written down: a plan can
  * be printed, saved, shortened and run again.
  */
+import type { ChainPolicy, Protocol } from '../src/base/chain-policy.ts';
 import type { SyncMode } from '../src/storage/sync-policy.ts';
 import { drawFaults } from './plan-faults.ts';
 import { Chance, type Draw, STREAM } from './random.ts';
 
-/** A node by its number, or whoever leads when the fault strikes. */
-export type Target = number | 'leader';
+/** A node by its number, or the node that has this position when the fault strikes. */
+export type Target = number | 'leader' | 'head' | 'middle' | 'tail';
 
 /** One thing that goes wrong, or that an operator does. Times are virtual milliseconds. */
 export type Fault = { readonly at: number } & (
@@ -78,6 +79,8 @@ export type Fault = { readonly at: number } & (
       readonly how: 'bit-flip' | 'lost' | 'misdirected';
     }
   | { readonly kind: 'transfer'; readonly to: number | null }
+  /** An operator sets the order of the chain; empty: the coordinator chooses. */
+  | { readonly kind: 'chain-order'; readonly order: readonly number[] }
   | { readonly kind: 'add'; readonly node: number }
   | { readonly kind: 'remove'; readonly node: Target }
   | { readonly kind: 'wipe'; readonly node: number; readonly downMs: number }
@@ -107,6 +110,8 @@ export interface Setup {
   readonly spares: number;
   /** With the second one, which may sleep. */
   readonly groups: 1 | 2;
+  /** The second one is a chain with this policy; missing: it uses Raft. */
+  readonly chain?: Partial<ChainPolicy>;
   readonly machine: 'model' | 'sqlite';
   /** How long things go wrong. */
   readonly safetyMs: number;
@@ -155,7 +160,9 @@ export interface Plan {
 }
 
 /** What the caller fixes; everything else is drawn. */
-export type Wishes = Partial<Pick<Setup, 'nodes' | 'machine' | 'safetyMs' | 'leases'>>;
+export type Wishes = Partial<Pick<Setup, 'nodes' | 'machine' | 'safetyMs' | 'leases'>> & {
+  readonly protocol?: Protocol;
+};
 
 /** Draws the plan of a seed. */
 export function drawPlan(seed: number, wishes: Wishes = {}): Plan {
@@ -164,7 +171,7 @@ export function drawPlan(seed: number, wishes: Wishes = {}): Plan {
   return { seed, setup, faults: drawFaults(chance, setup) };
 }
 
-function drawSetup(draw: Draw, wishes: Wishes): Setup {
+function drawSetup(draw: Draw, { protocol, ...wishes }: Wishes): Setup {
   const electionTimeoutMs = draw.pick([300, 500, 1000]);
   const drawn: Setup = {
     nodes: draw.pick([1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 7]),
@@ -196,7 +203,12 @@ function drawSetup(draw: Draw, wishes: Wishes): Setup {
     sleepAfterMs: draw.pick([200, 200, 1000, 1e9]),
     witness: draw.percent(50),
   };
-  const setup = { ...drawn, ...wishes };
+  const chain = { length: draw.pick([0, 0, 2, 3]), minimum: draw.pick([0, 0, 1]) };
+  const setup: Setup = {
+    ...drawn,
+    ...wishes,
+    ...(protocol === 'chain' ? { groups: 2, chain } : {}),
+  };
   if (setup.machine === 'model') return setup;
   // Pages take more bytes than cells, in the log and in copies.
   return {

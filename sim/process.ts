@@ -17,7 +17,7 @@ import { SnapshotStore } from '../src/storage/snapshots.ts';
 import { type ClientPort, makeClientPort } from './client-port.ts';
 import { SimulatedClock } from './clock.ts';
 import { Executions } from './executions.ts';
-import { stateOf } from './inside.ts';
+import { chainStateOf, stateOf } from './inside.ts';
 import type { Life } from './life.ts';
 import type { SimulatedNode, Surroundings } from './node.ts';
 import { type Draw, STREAM } from './random.ts';
@@ -164,7 +164,8 @@ export class NodeProcess {
       seat.watched.applied = machine.applied;
       const executions = new Executions({ truth: seat.group.truth, kind, machine });
       this.#executions.set(group, executions);
-      const bent = seat.group.id === CLUSTER_GROUP ? mutation?.machine?.(machine, node) : undefined;
+      const isBent = setup.chain === undefined ? group === CLUSTER_GROUP : group !== CLUSTER_GROUP;
+      const bent = isBent ? mutation?.machine?.(machine, node) : undefined;
       done(null, watchMachine(seat, bent ?? machine, executions));
     });
   }
@@ -222,7 +223,7 @@ export class NodeProcess {
           mutation?.core?.(replica.raft, node);
           mutation?.replica?.(replica, node);
           must(this.#host, () => 'There is no node').whenConfigured(() => {
-            for (const seat of node.seats) if (seat !== main) this.#enter(seat);
+            for (const seat of node.seats) if (seat !== main) this.#enter(seat, replica);
           });
         },
         onAwake: ({ id, replica }) => {
@@ -239,10 +240,13 @@ export class NodeProcess {
   }
 
   /** Takes part in another group as well, which the founder of the cluster has founded. */
-  #enter(seat: Seat): void {
-    const { groups, founders } = must(this.#host, () => 'There is no node');
+  #enter(seat: Seat, cluster: Replica): void {
+    const { groups, chains, founders } = must(this.#host, () => 'There is no node');
     const group = seat.group.id;
-    const usage = groups.add({ group, founders, staysAwake: false });
+    const { chain } = seat.group;
+    chain?.attach(chains, cluster, this.clock);
+    const isChain = chain !== null;
+    const usage = groups.add({ group, founders: isChain ? [] : founders, staysAwake: isChain });
     seat.stayAwake = () => {
       usage.begin();
       groups.wake(group);
@@ -288,7 +292,10 @@ export class NodeProcess {
     this.#lookForLosses(seat, replica);
     // The product has no options for these: its limits are of megabytes.
     const { appendBytesMax, uncommittedBytesMax } = setup;
-    Object.assign(stateOf(replica.raft).settings, { appendBytesMax, uncommittedBytesMax });
+    const { core } = replica;
+    const limits = { appendBytesMax, uncommittedBytesMax };
+    if (core.protocol === 'raft') Object.assign(stateOf(core).settings, limits);
+    else Object.assign(chainStateOf(core).settings, limits, { windowBytes: 4 * appendBytesMax });
     const drain = replica.drain.bind(replica);
     replica.drain = () => {
       drain();
@@ -314,9 +321,9 @@ export class NodeProcess {
   }
 
   /** Damage where a database says which state it is may cost what the log begins after. */
-  #lookForLosses({ watched, group }: Seat, { raft }: Replica): void {
+  #lookForLosses({ watched, group }: Seat, { core }: Replica): void {
     const mark = this.#storage.restored(group.id)?.mark?.index ?? 0;
-    if (!watched.marred || mark === 0 || raft.first > 1) return;
+    if (!watched.marred || mark === 0 || core.first > 1) return;
     watched.tainted = true;
     group.watch.when(this.life, () => {
       watched.handed.clear();

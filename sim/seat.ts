@@ -63,7 +63,9 @@ export class Seat {
   /** Whether this node believes that its lease holds. */
   holdsLease(): boolean {
     const now = this.node.now();
-    return this.replica !== null && now !== null && this.replica.raft.leaseValid(now);
+    if (this.replica === null || now === null) return false;
+    const { core } = this.replica;
+    return core.protocol === 'raft' ? core.leaseValid(now) : core.isReadable(now);
   }
 
   /** A new process begins. */

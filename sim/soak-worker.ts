@@ -9,12 +9,12 @@ const FAILURES_MAX = 10;
 
 process.once('message', (order: SoakOrder) => {
   const { options, step } = order;
-  const { nodes, machine, seconds } = options;
+  const { nodes, machine, protocol, seconds } = options;
   const mutation = MUTATIONS.find(({ name }) => name === options.mutation) ?? null;
   const end = performance.now() + seconds * 1000;
   let failures = 0;
   for (let seed = order.from; performance.now() < end && failures < FAILURES_MAX; seed += step) {
-    const plan = drawPlan(seed, { machine, ...(nodes === null ? {} : { nodes }) });
+    const plan = drawPlan(seed, { machine, protocol, ...(nodes === null ? {} : { nodes }) });
     const report = run(plan, { mutation });
     if (report.failure !== null) failures++;
     const last = (report.failure?.last ?? []).map((event) => ({

@@ -1,6 +1,14 @@
 import { fork } from 'node:child_process';
 
-import { addCoverage, type Counter, COUNTERS, noCoverage, SQLITE_ONLY } from './counters.ts';
+import {
+  addCoverage,
+  CHAIN_ONLY,
+  type Counter,
+  COUNTERS,
+  noCoverage,
+  RAFT_ONLY,
+  SQLITE_ONLY,
+} from './counters.ts';
 import type { SimOptions } from './options.ts';
 import type { Report } from './run.ts';
 
@@ -63,7 +71,8 @@ export function soak(options: SimOptions, onFailure: (report: Report) => void): 
       );
       for (const name of COUNTERS) console.log(`  ${name.padEnd(22)} ${coverage[name]}`);
       const isPossible = (name: Counter): boolean =>
-        options.machine === 'sqlite' || !SQLITE_ONLY.has(name);
+        (options.machine === 'sqlite' || !SQLITE_ONLY.has(name)) &&
+        !(options.protocol === 'chain' ? RAFT_ONLY : CHAIN_ONLY).includes(name);
       const never = COUNTERS.filter((name) => coverage[name] === 0 && isPossible(name));
       if (never.length > 0) console.log(`never seen: ${never.join(' ')}`);
       if (options.nightly && never.length > 0) process.exitCode = 1;

@@ -3,6 +3,7 @@
  * judge, and the first that does not hold ends the run.
  */
 import type { NodeId } from '../src/base/ids.ts';
+import type { Forward } from '../src/chain/message.ts';
 import type { Config } from '../src/raft/config.ts';
 import type { Role, SnapshotMark, Write } from '../src/raft/effects.ts';
 import type { Entry, HardState, Index, Term } from '../src/raft/entry.ts';
@@ -95,6 +96,8 @@ export interface Invariant {
   onApply?(world: World, node: WatchedNode, range: AppliedRange): void;
   /** A message leaves the process. */
   onSend?(world: World, node: WatchedNode, message: Message): void;
+  /** The same for a chain. */
+  onForward?(world: World, node: WatchedNode, message: Forward): void;
   /** A message is taken in by the process. */
   onReceive?(world: World, node: WatchedNode, message: Message): void;
   /** A node that leads had a turn, or did so before it. */

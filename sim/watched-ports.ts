@@ -66,7 +66,7 @@ export function watchMachine(seat: Seat, machine: Machine, executions: Execution
     },
     seal: () => machine.seal(),
     added: (index, data) => {
-      const together = executions.added(index, seat.replica?.raft.currentTerm ?? 0);
+      const together = executions.added(index, seat.replica?.core.currentTerm ?? 0);
       if (together > 1) watch.count('commandsTogether');
       machine.added(index, data);
     },
@@ -106,6 +106,6 @@ export function watchMachine(seat: Seat, machine: Machine, executions: Execution
 }
 
 function lastOf({ replica }: Seat): Place {
-  const { raft } = must(replica, () => 'A machine works without a replica');
+  const { core: raft } = must(replica, () => 'A machine works without a replica');
   return { index: raft.last, term: raft.currentTerm };
 }

@@ -1,5 +1,7 @@
 import type { NodeId } from '../src/base/ids.ts';
 import { type Logger, silentLogger } from '../src/base/logger.ts';
+import type { ChainMessage } from '../src/chain/message.ts';
+import { decodeChainMessage } from '../src/peer/chain-codec.ts';
 import type { Packet } from '../src/peer/transport.ts';
 import type { Config } from '../src/raft/config.ts';
 import type { Write } from '../src/raft/effects.ts';
@@ -28,6 +30,7 @@ import {
   type WatchedNode,
   type World,
 } from './watch.ts';
+import { isOfCore } from './wire.ts';
 
 /** One drain in this many is looked at whether anything seems changed or not. */
 const LOOK_EVERY = 16;
@@ -98,7 +101,7 @@ export class Watch {
     if (watched.core?.role === 'leader') this.#onTurn(node, replica);
     if (!this.#mayHaveChanged(watched, replica)) return;
     const owed = replica.outstanding;
-    const core = replica.raft.status();
+    const core = replica.core.status();
     this.when(node.life, () => {
       watched.owed = owed;
       this.#onCore(watched, core);
@@ -113,10 +116,12 @@ export class Watch {
   }
 
   /** Cheap, and right about everything but `recovering` and the end of the log, which may lag. */
-  #mayHaveChanged({ core, number }: WatchedNode, { raft, leadership }: Replica): boolean {
+  #mayHaveChanged({ core, number }: WatchedNode, { core: raft, leadership }: Replica): boolean {
     this.#looks[number] = ((this.#looks[number] ?? 0) + 1) % LOOK_EVERY;
     return (
       core === null ||
+      // An idle chain has no turns in which a late look could happen.
+      raft.protocol === 'chain' ||
       this.#looks[number] === 0 ||
       raft.commit !== core.commit ||
       raft.currentTerm !== core.term ||
@@ -174,8 +179,8 @@ export class Watch {
 
   onExecute({ watched, replica, machine }: Seat): void {
     if (replica === null || machine === null) return;
-    const { role, currentTerm: term } = replica.raft;
-    const standing = { role, term, appliedTerm: replica.raft.term(machine.applied) };
+    const { role, currentTerm: term } = replica.core;
+    const standing = { role, term, appliedTerm: replica.core.term(machine.applied) };
     for (const onExecute of this.#hooks.onExecute) onExecute(this.#world, watched, standing);
   }
 
@@ -228,6 +233,14 @@ export class Watch {
   }
 
   onSent(node: Seat, packet: Packet): void {
+    const sent = chainMessageOf(packet);
+    if (sent?.kind === 'version-query') this.count('versionQueries');
+    if (sent?.kind === 'fenced') this.count('removalsAcknowledged');
+    if (sent?.kind === 'forward') {
+      this.when(node.life, () => {
+        for (const onForward of this.#hooks.onForward) onForward(this.#world, node.watched, sent);
+      });
+    }
     if (packet.kind !== 'raft') return;
     const { message } = packet;
     this.when(node.life, () => {
@@ -284,7 +297,7 @@ const signOfRole: Record<CoreView['role'], string> = {
   learner: 'N ',
 };
 
-function glance({ raft }: Replica): CoreGlance {
+function glance({ core: raft }: Replica): CoreGlance {
   return { role: raft.role, term: raft.currentTerm, commit: raft.commit, config: raft.config };
 }
 
@@ -305,7 +318,19 @@ function keyOf(message: Message): number {
   return fold(hashText(message.kind), message.term);
 }
 
+function chainMessageOf(packet: Packet): ChainMessage | null {
+  if (packet.kind !== 'note') return null;
+  return isOfCore(packet) ? decodeChainMessage(packet.body, { from: '', to: '' }) : null;
+}
+
 function describe(packet: Packet): string {
+  const ofChain = chainMessageOf(packet);
+  if (ofChain !== null) {
+    const { from: _from, to: _to, ...fields } = ofChain;
+    return JSON.stringify(
+      'entries' in fields ? { ...fields, entries: fields.entries.length } : fields,
+    );
+  }
   if (packet.kind !== 'raft') return packet.kind;
   const { message } = packet;
   const { kind, term } = message;

@@ -4,6 +4,7 @@ import type { NodeId } from '../src/base/ids.ts';
 import { decodePacket, encodePacket } from '../src/peer/codec.ts';
 import { type Frame, FrameReader } from '../src/peer/frame.ts';
 import type { Packet } from '../src/peer/transport.ts';
+import { TOPIC } from '../src/replica/topics.ts';
 
 const FRAME_BYTES_MAX = 64 * 1024 * 1024;
 
@@ -26,4 +27,10 @@ export function throughCodec(packet: Packet, from: NodeId, to: NodeId): Packet {
     () => `Cannot read back a ${packet.kind}: ${JSON.stringify(decoded)}`,
   );
   return decoded;
+}
+
+/** Whether it is a message of a core, which may be lost, repeated or overtaken. */
+export function isOfCore(packet: Packet): boolean {
+  if (packet.kind !== 'note') return packet.kind === 'raft';
+  return packet.topic === TOPIC.chain || packet.topic === TOPIC.chainEntries;
 }

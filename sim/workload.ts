@@ -14,6 +14,7 @@ const NOTHING_DONE: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'overloaded',
   'not-leader',
   'no-leader',
+  'unavailable',
   'timeout',
   'superseded',
   'transaction-ended',
@@ -74,7 +75,9 @@ export class Workload {
     const { events, setup } = this.#cluster;
     const { seats } = this.group;
     const op = this.#invent(draw, client * 1_000_000 + round);
-    const level = levelOf(op, draw);
+    const drawn = levelOf(op, draw);
+    // A chain has no weak reads: it answers them as linearizable ones.
+    const level = drawn === 'weak' && this.group.chain !== null ? 'linearizable' : drawn;
     const seat = seats[draw.below(seats.length)];
     const timeoutMs = draw.pick([500, 2000, 4000]);
     const freshnessMs = draw.pick([0, 0, setup.electionTimeoutMs, 100]);

@@ -1,3 +1,4 @@
+import type { ChainNode } from '../../src/chain/layout.ts';
 import type { Config } from '../../src/raft/config.ts';
 import type { Index } from '../../src/raft/entry.ts';
 import type { SimulatedGroup } from '../group.ts';
@@ -40,7 +41,7 @@ export function leadershipOf(group: SimulatedGroup): Leadership | null {
 export function requireStability(group: SimulatedGroup, before: Leadership | null): void {
   const after = leadershipOf(group);
   if (before === null || before.term === after?.term || isUnavailable(group)) return;
-  if (before.seat.watched.core?.config !== before.config) return;
+  if (group.chain === null && before.seat.watched.core?.config !== before.config) return;
   throw new Violation(
     'I12',
     `Stability: after healing term ${before.term} was followed by ${String(after?.term)} without ` +
@@ -54,6 +55,10 @@ function whatIsMissing({ group, waiting }: Workload): string | null {
   if (leader?.watched.core === null || leader === null) return 'nobody leads';
   const { commit, config } = leader.watched.core;
   if (commit < truth.commit) return `${leader.id} leads and has not committed everything`;
+  const joining = group.chain?.newest?.joining.find(({ id }) =>
+    seats.some((seat) => seat.id === id && !seat.node.retired),
+  );
+  if (joining !== undefined) return `${joining.id} has not joined the chain`;
   for (const { id } of config.members) {
     const seat = seats.find((candidate) => candidate.id === id);
     if (seat === undefined || seat.node.retired) continue;
@@ -94,7 +99,19 @@ function differenceOf(histories: readonly (KeptHistory | null)[]): Index | null 
 }
 
 /** Whether lies of disks, or machines gone for good, took a majority away. */
-function isUnavailable({ seats }: SimulatedGroup): boolean {
+function isUnavailable({ seats, chain }: SimulatedGroup): boolean {
+  if (chain !== null) {
+    // Or the last node of a chain that had every entry, or one that its policy needs.
+    const main = seats[0]?.node.seats[0]?.group;
+    const { complete = [], order = [], joining = [], minimum = 0 } = chain.newest ?? {};
+    const running = seats.filter(({ node, life }) => !node.retired && life !== null);
+    const whole = running.filter(({ watched }) => !watched.tainted);
+    const count = (nodes: readonly ChainNode[], among: readonly Seat[]): number =>
+      nodes.filter(({ id }) => among.some((seat) => seat.id === id)).length;
+    const isStopped =
+      count(complete, whole) === 0 || count([...order, ...joining], running) < minimum;
+    return (main !== undefined && isUnavailable(main)) || (chain.newest !== null && isStopped);
+  }
   const configs = seats
     .flatMap(({ watched }) => watched.core?.config ?? [])
     .filter(({ voters }) => voters.length > 0);

@@ -1,5 +1,6 @@
 import { createReadStream } from 'node:fs';
 
+import type { ChainView } from '../base/chain-policy.ts';
 import { messageOf, QuorliteError } from '../base/errors.ts';
 import type { DatabaseSettings } from '../command/database-settings.ts';
 
@@ -9,6 +10,8 @@ export interface DatabaseInfo {
   /** With another name or content it gets another one. */
   readonly id: number;
   readonly settings: DatabaseSettings;
+  /** Its nodes, if it is on a chain. */
+  readonly chain?: ChainView;
 }
 
 /** Where a SQLite file comes from: its path, or its bytes. */
@@ -35,11 +38,13 @@ export interface Databases {
    * @example
    * await db.databases.create('library');
    * await db.database('library').execute`CREATE TABLE book (title TEXT)`;
+   * await db.databases.create('prices', { protocol: 'chain' });
    */
-  create(name: string): Promise<void>;
+  create(name: string, settings?: Partial<DatabaseSettings>): Promise<void>;
 
   /**
-   * Changes some of its settings, from the next request on, on every node.
+   * Changes some of its settings, from the next request on, on every node. To change `protocol`,
+   * it copies the database, as `rename` does.
    *
    * @throws {QuorliteError} `unknown-database`, or `invalid-request` when it cannot be set so
    *

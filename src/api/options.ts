@@ -13,6 +13,11 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
   /** Default: that of the database. */
   readonly integers?: Integers;
+  /**
+   * `head`: a write to a chain returns once it is on the head's disk. It is lost if the head fails
+   * at that moment, and reads may not see it yet. Default: `tail`, after the commit.
+   */
+  readonly acknowledge?: 'head' | 'tail';
 }
 
 /** What a read can be given besides. */
@@ -23,6 +28,8 @@ export interface ReadOptions extends CallOptions {
   readonly atLeastIndex?: number;
   /** With level `none`: refuse when the node heard from a leader longer ago than this. */
   readonly maxStalenessMs?: number;
+  /** With level `none`: the answer lacks at most this many committed entries of the log. */
+  readonly maxLag?: number;
 }
 
 /** What holds for every call that says nothing else. */
@@ -49,6 +56,8 @@ export function questionOf(
     level: options.level ?? defaults.level,
     atLeastIndex: options.atLeastIndex ?? 0,
     maxStalenessMs: options.maxStalenessMs ?? 0,
+    maxLag: options.maxLag,
+    acknowledge: options.acknowledge,
     signal: options.signal ?? null,
     transaction: null,
     mayStayOpen: false,

@@ -21,6 +21,9 @@ export interface Question {
   readonly atLeastIndex: number;
   /** With level `none`: how long ago the node may have heard from a leader; 0: any time. */
   readonly maxStalenessMs: number;
+  /** See `ReadOptions` and `CallOptions`. */
+  readonly maxLag?: number | undefined;
+  readonly acknowledge?: 'head' | 'tail' | undefined;
   /** Ends a read early, and the wait for a write. */
   readonly signal: AbortSignal | null;
   /** The transaction that it goes on with, by the name in the last answer; null: none. */

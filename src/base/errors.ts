@@ -39,6 +39,8 @@ export type ErrorCode =
   | 'stopping'
   /** The node is still starting or recovering: nothing was done. */
   | 'not-ready'
+  /** A chain lacks members, or this node cannot reach it: nothing was done. */
+  | 'unavailable'
   /** A membership change is already under way, or the change asked for is not possible. */
   | 'membership'
   /** This node is not (or no longer) part of the cluster it tries to talk to. */
@@ -61,7 +63,7 @@ export type ErrorCode =
   | 'corrupt'
   /** A majority holds another state than this node, which answers nothing from its own. */
   | 'diverged'
-  /** This node is a witness and has no data: nothing was done, another node can be asked. */
+  /** This node has no data of the database: nothing was done, another node can be asked. */
   | 'no-data'
   /** There is no database of this name: nothing was done. */
   | 'unknown-database'

@@ -8,7 +8,7 @@ import type { GroupId } from '../base/ids.ts';
 import type { Logger } from '../base/logger.ts';
 import { hexadecimal, type Random } from '../base/prng.ts';
 import type { Reader } from '../base/reader.ts';
-import { checkSettings } from '../command/database-settings.ts';
+import { checkSettings, type DatabaseSettings } from '../command/database-settings.ts';
 import type { DatabaseGate } from '../db/database-gate.ts';
 import type { Database } from '../db/database.ts';
 import type { DatabaseInfo, Databases } from '../db/databases.ts';
@@ -16,6 +16,8 @@ import { noData } from '../db/no-data.ts';
 import type { DatabaseNode } from '../db/open.ts';
 import type { ReplicatedDatabase } from '../db/replicated-database.ts';
 import type { NodeReport } from '../db/report.ts';
+import type { ChainCatalog } from '../host/chains/record.ts';
+import { checkNames, readChains, saveLayouts, viewOf } from './chains.ts';
 import { Cleaning } from './cleaning.ts';
 import { Departures, STAYING_FOUNDERS } from './departures.ts';
 import { type Followed, FollowedDatabases } from './followed.ts';
@@ -51,6 +53,7 @@ export class NodeDatabases implements Databases {
   #knowsUsers = false;
   /** The catalog was complete when this node started, unlike that of a new node, or a lost one. */
   #hadCatalog = false;
+  #chains: ChainCatalog['records'] = new Map();
   #cleaning: Cleaning | null = null;
   #upkeep: Upkeep | null = null;
   /** The read that is under way, and the one after it, which whoever comes meanwhile shares. */
@@ -142,25 +145,45 @@ export class NodeDatabases implements Databases {
     return this.#parts?.node.report(names.sort((a, b) => rank(a) - rank(b))) ?? null;
   }
 
-  create(name: string, timeoutMs: number): Promise<DatabaseInfo> {
-    return this.#create(name, null, timeoutMs);
+  async create(name: string, timeoutMs: number, given: unknown = {}): Promise<DatabaseInfo> {
+    const settings = checkSettings(given);
+    checkNames(settings.chain ?? {}, this.#entered.node.members, null);
+    return this.#create(name, { like: null, settings }, timeoutMs);
   }
 
-  async #create(name: string, like: GroupId | null, timeoutMs: number): Promise<DatabaseInfo> {
+  async #create(
+    name: string,
+    {
+      like,
+      settings,
+    }: { readonly like: GroupId | null; readonly settings: Partial<DatabaseSettings> },
+    timeoutMs: number,
+  ): Promise<DatabaseInfo> {
     checkName(name);
     const { node, table } = this.#entered;
     const sql = `INSERT INTO databases(name, founders, settings)
-                 SELECT ?2, ${STAYING_FOUNDERS}, ${FORKED_SETTINGS}`;
-    const founders = JSON.stringify(node.founders);
-    await table.change([[sql, like === null ? null : BigInt(like), name, founders]], timeoutMs);
+                 SELECT ?2, ${STAYING_FOUNDERS}, json_patch(${FORKED_SETTINGS}, ?4)`;
+    // The coordinator chooses the first members of a chain.
+    const founders = JSON.stringify(settings.protocol === 'chain' ? [] : node.founders);
+    const values = [like === null ? null : BigInt(like), name, founders, JSON.stringify(settings)];
+    await table.change([[sql, ...values]], timeoutMs);
     await this.#catchUp(timeoutMs);
     return this.#describe(name);
   }
 
   async configure(name: string, change: unknown, timeoutMs: number): Promise<DatabaseInfo> {
-    const settings = JSON.stringify(checkSettings(change));
+    const { protocol, ...others } = checkSettings(change);
     await this.#catchUp(timeoutMs);
-    const { id } = this.#get(name).record;
+    const { id, settings: before } = this.#get(name).record;
+    checkNames(
+      others.chain ?? {},
+      this.#entered.node.members,
+      this.#chains.get(id)?.layout ?? null,
+    );
+    // A group never changes its protocol.
+    if (protocol !== undefined && protocol !== before.protocol)
+      return this.#move(name, name, JSON.stringify(change));
+    const settings = JSON.stringify(others);
     // A database that is about to replace it has a copy of the settings.
     const sql = `UPDATE databases SET settings = json_patch(settings, ?1)
                  WHERE id = ?2 OR replaces = ?2`;
@@ -174,14 +197,20 @@ export class NodeDatabases implements Databases {
   async rename(name: string, to: string, timeoutMs: number): Promise<void> {
     checkName(to);
     keepMain(name, 'rename');
-    this.#needData();
     await this.#catchUp(timeoutMs);
-    const { group, record } = this.#get(name);
+    this.#get(name);
     this.#keepFree(to);
-    const write = await this.#copying(group);
     // Another group: a node that does not know of it yet cannot write to this one by the old name.
+    await this.#move(name, to, '{}');
+  }
+
+  /** Replaces a database by a copy with the name `to`, and with `patch` in its settings. */
+  async #move(name: string, to: string, patch: string): Promise<DatabaseInfo> {
+    this.#needData();
+    const { group, record } = this.#get(name);
+    const write = await this.#copying(group);
     const old = { replaces: record.id, like: record.id };
-    await this.#make({ name: to, ...old, write, isForeign: false, isMove: true });
+    return this.#make({ name: to, ...old, patch, write, isForeign: false, isMove: true });
   }
 
   async drop(name: string, timeoutMs: number): Promise<void> {
@@ -198,7 +227,10 @@ export class NodeDatabases implements Databases {
     const { group, record } = this.#get(name);
     this.#keepFree(to);
     const write = await this.#copying(group);
-    if (group.status().databaseBytes === 0) return this.#create(to, record.id, FIND_MS);
+    if (group.status().databaseBytes === 0) {
+      const settings = { protocol: record.settings.protocol };
+      return this.#create(to, { like: record.id, settings }, FIND_MS);
+    }
     return this.#make({ name: to, replaces: null, like: record.id, write, isForeign: false });
   }
 
@@ -251,7 +283,8 @@ export class NodeDatabases implements Databases {
 
   #describe(name: string): DatabaseInfo {
     const { id, settings } = this.#get(name).record;
-    return { name, id, settings };
+    const layout = this.#chains.get(id)?.layout ?? null;
+    return { name, id, settings, ...(layout === null ? {} : { chain: viewOf(layout) }) };
   }
 
   get #entered(): MakingParts {
@@ -271,12 +304,16 @@ export class NodeDatabases implements Databases {
       if (this.#parts === null) throw notEntered();
       const { node, table } = this.#parts;
       const isCurrent = this.#isCurrent;
-      const users = await table.readUsers();
+      const { index } = table;
+      const users = await table.readPairs('SELECT name, document FROM users');
       const records = await table.read();
+      const chains = await readChains(table, records);
       const wasMember = this.#hadCatalog && records.databases.some(({ id }) => node.had(id));
       this.#knowsUsers ||= isCurrent || wasMember;
       // Before there are databases to use.
       if (this.#knowsUsers && this.users.follow(users)) await table.persist();
+      this.#chains = chains;
+      node.followChains({ records: chains, index, save: this.#saving(table) });
       this.#followed.follow(node, records, isCurrent);
       this.#cleaning?.look();
     };
@@ -287,6 +324,16 @@ export class NodeDatabases implements Databases {
       return reading;
     });
     return this.#next;
+  }
+
+  #saving(table: CatalogTable): ChainCatalog['save'] {
+    return (layouts, done) => {
+      const saved = saveLayouts(table, layouts).then(() => this.#refresh());
+      saved.then(done, (error: unknown) => {
+        this.#logger.warn?.('Cannot store the members of a chain', { reason: messageOf(error) });
+        done();
+      });
+    };
   }
 
   #get(name: string): Followed & { readonly gate: DatabaseGate } {

@@ -25,7 +25,8 @@ const OTHERS_MS = 5000;
 
 /** One at a time: who gives up takes the old one into use again, which others may have closed. */
 const BEGIN = `INSERT INTO databases(maker, replaces, settings)
-  SELECT ?2, ?3, iif(?3 IS NULL, ${FORKED_SETTINGS}, ${SETTINGS}) WHERE ?3 IS NULL OR
+  SELECT ?2, ?3, json_patch(iif(?3 IS NULL, ${FORKED_SETTINGS}, ${SETTINGS}), ?4)
+  WHERE ?3 IS NULL OR
   ?3 IN (SELECT id FROM databases WHERE id NOT IN (SELECT ifnull(replaces, 0) FROM databases))`;
 
 const UNFINISHED = 'WHERE id = ? AND name IS NULL';
@@ -48,6 +49,8 @@ export interface Source {
   readonly replaces: GroupId | null;
   /** The database whose settings it gets; null: it has the usual ones. */
   readonly like: GroupId | null;
+  /** Settings that differ from those, as JSON. */
+  readonly patch?: string;
   readonly write: WriteCopy;
   /** It is a copy of the one it replaces, which takes no requests from the beginning. */
   readonly isMove?: boolean;
@@ -65,12 +68,12 @@ export interface Source {
  */
 export async function makeDatabase(parts: MakingParts, source: Source): Promise<GroupId> {
   const { node, followed } = parts;
-  const { name, replaces, like, write, isForeign, isMove = false, reader } = source;
+  const { name, replaces, write, isForeign, isMove = false, reader } = source;
   let isWanted = true;
   reader?.whenLeft(() => {
     isWanted = false;
   });
-  return prepare(parts, { replaces, like }, async (id) => {
+  return prepare(parts, source, async (id) => {
     if (isMove) await closeOld(parts, id, replaces);
     await node.found(id, write);
     const group = followed.get(id)?.group;
@@ -102,13 +105,13 @@ export async function dropDatabase(parts: MakingParts, old: GroupId): Promise<vo
  */
 async function prepare(
   parts: MakingParts,
-  { replaces, like }: Pick<Source, 'replaces' | 'like'>,
+  { replaces, like, patch = '{}' }: Pick<Source, 'replaces' | 'like' | 'patch'>,
   run: (id: GroupId) => Promise<Change>,
 ): Promise<GroupId> {
   const { node, table, making, catchUp } = parts;
   const old = replaces === null ? null : BigInt(replaces);
   const begun = await table.change(
-    [[BEGIN, like === null ? null : BigInt(like), node.incarnation, old]],
+    [[BEGIN, like === null ? null : BigInt(like), node.incarnation, old, patch]],
     STEP_MS,
   );
   if (begun.rowsAffected !== 1)

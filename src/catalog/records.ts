@@ -93,15 +93,14 @@ type Row = [
 ];
 
 /** The settings that a new database begins with: those of the database ?1, or the defaults. */
-export const SETTINGS = "ifnull((SELECT settings FROM databases WHERE id = ?1), '{}')";
+export const SETTINGS = `ifnull(
+  (SELECT json_remove(settings, '$.chain.restartEpoch') FROM databases WHERE id = ?1), '{}')`;
 
 /** The same without sinks: their receivers expect the changes of one database. */
 export const FORKED_SETTINGS: string = `json_remove(${SETTINGS}, '$.sinks')`;
 
 /** What to ask the catalog for `recordsIn`. */
 export const READ_RECORDS: Work = workOf([[READ]], true);
-
-const READ_USERS: Work = workOf([['SELECT name, document FROM users']], true);
 
 /** Reads and changes the table of databases in the catalog, which is a database like any other. */
 export class CatalogTable {
@@ -111,6 +110,11 @@ export class CatalogTable {
   constructor(catalog: Database, random: Random) {
     this.#catalog = catalog;
     this.#random = random;
+  }
+
+  /** The last entry that a read from now on will see. */
+  get index(): number {
+    return this.#catalog.status().appliedIndex;
   }
 
   /** What this node has now. */
@@ -125,28 +129,28 @@ export class CatalogTable {
     return recordsIn(body);
   }
 
-  /** The documents of users by name, as this node has them now. */
-  async readUsers(): Promise<ReadonlyMap<string, string>> {
+  /** The rows of a query with two columns, as this node has them now; none without its table. */
+  async readPairs(sql: string): Promise<ReadonlyMap<string, string>> {
     const { body } = await this.#catalog.query({
       ...NO_BOUNDS,
       level: 'none',
-      work: READ_USERS,
+      work: workOf([[sql]], true),
       timeoutMs: READ_MS,
       forward: false,
     });
     const [result] = readTyped(body, false);
-    const users = new Map<string, string>();
+    const pairs = new Map<string, string>();
     if (result?.kind !== 'done') {
-      if (result?.message.includes('no such table') === true) return users;
+      if (result?.message.includes('no such table') === true) return pairs;
       throw new QuorliteError(
         'corrupt',
-        `Cannot read the users: ${result?.message ?? 'no result'}`,
+        `Cannot read the catalog: ${result?.message ?? 'no result'}`,
       );
     }
     const { values } = result;
     for (let at = 0; at < values.length; at += 2)
-      users.set(String(values[at]), String(values[at + 1]));
-    return users;
+      pairs.set(String(values[at]), String(values[at + 1]));
+    return pairs;
   }
 
   /** Makes durable what this node has: it begins with that when it starts without the others. */
@@ -174,7 +178,7 @@ export class CatalogTable {
         client: hexadecimal(this.#random, 32),
         number: 1,
         received: 0,
-        since: this.#catalog.status().appliedIndex,
+        since: this.index,
         digest: '',
       },
     });

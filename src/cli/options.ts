@@ -1,6 +1,7 @@
 /** The options of the commands: flags, variables, keys of the file and the help come from here. */
 import { BACKUP_FORMATS, type BackupFormat } from '../api/backup.ts';
 import { READ_LEVELS, type ReadLevel } from '../base/read-level.ts';
+import { type ProtocolOptions, protocolOptions } from './database/protocol-options.ts';
 import { accessOptions, type AccessOptions } from './options/access.ts';
 import { option, optional, type OptionTable } from './options/table.ts';
 import { count, duration, filePath, flag, oneOf, size, text, textList } from './options/value.ts';
@@ -92,7 +93,7 @@ export interface ClusterOptions extends AccessOptions {
 }
 
 /** `quorlite database set`; what is not given stays as it is. */
-export interface SetOptions extends ClusterOptions {
+export interface SetOptions extends ClusterOptions, ProtocolOptions {
   readonly maxSize: number | null;
   readonly statementTimeout: number | null;
   readonly optimize: number | null;
@@ -233,6 +234,7 @@ export const setOptions: OptionTable<SetOptions> = {
     about: 'how much of that is kept, about',
   }),
   changesAge: optional(duration({ min: '1s', max: '24000h' }), { about: 'and for how long' }),
+  ...protocolOptions,
   ...accessOptions,
 };
 

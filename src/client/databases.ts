@@ -28,7 +28,10 @@ export function databasesOf(send: Send): Databases {
       const { text } = await send({ ...task, timeoutMs: CHANGE_MS });
       return (JSON.parse(text) as { readonly databases: readonly DatabaseInfo[] }).databases;
     },
-    create: (name) => change('PUT', name),
+    create: (name, settings) =>
+      settings === undefined
+        ? change('PUT', name)
+        : change('POST', name, '/create', JSON.stringify(settings)),
     configure: (name, settings) => change('POST', name, '/settings', JSON.stringify(settings)),
     rename: (name, to) => change('POST', name, `/rename?to=${encodeURIComponent(to)}`),
     fork: (name, to) => change('POST', name, `/fork?to=${encodeURIComponent(to)}`),

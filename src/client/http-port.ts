@@ -214,6 +214,8 @@ function taskOf(question: Question, path: string, body: string): Task {
   let target = `${path}?timeout=${timeoutMs}ms`;
   if (atLeastIndex > 0) target += `&min_index=${atLeastIndex}`;
   if (maxStalenessMs > 0) target += `&freshness=${maxStalenessMs}ms`;
+  if (question.maxLag !== undefined) target += `&max_lag=${question.maxLag}`;
+  if (question.acknowledge === 'head') target += '&acknowledge=head';
   const headers = { 'X-Quorlite-Level': level };
   return { method: 'POST', target, body, headers, timeoutMs, signal };
 }

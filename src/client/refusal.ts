@@ -12,6 +12,7 @@ const TRY_AGAIN: Readonly<Record<ErrorCode, boolean>> = {
   'not-member': true,
   diverged: true,
   'no-data': true,
+  unavailable: true,
   'unknown-outcome': true,
   moved: true,
   'invalid-request': false,

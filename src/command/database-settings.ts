@@ -1,8 +1,13 @@
+import { type ChainPolicy, checkPolicy, type Protocol } from '../base/chain-policy.ts';
 import { QuorliteError } from '../base/errors.ts';
 import { checkSinks, type SinkSettings } from './sink-settings.ts';
 
 /** What holds for one database, on whichever node it is used. */
 export interface DatabaseSettings {
+  /** How it is replicated. */
+  readonly protocol: Protocol;
+  /** For the protocol `chain`: which nodes it should have. */
+  readonly chain: Partial<ChainPolicy>;
   /** It does not grow beyond so many bytes; 0: no limit. */
   readonly maxBytes: number;
   /** Limit of one statement; 0: that of the node. */
@@ -26,7 +31,7 @@ export interface DatabaseSettings {
 /** Those that every request keeps to. */
 export type DatabaseLimits = Omit<
   DatabaseSettings,
-  'optimizeIntervalMs' | 'vacuumIntervalMs' | 'shardLeader' | 'sinks'
+  'optimizeIntervalMs' | 'vacuumIntervalMs' | 'shardLeader' | 'sinks' | 'protocol' | 'chain'
 >;
 
 const DAY_MS = 86_400_000;
@@ -42,12 +47,14 @@ export const DEFAULT_SETTINGS: DatabaseSettings = {
   changesMaxAgeMs: DAY_MS,
   shardLeader: '',
   sinks: {},
+  protocol: 'raft',
+  chain: {},
 };
 
 /** The smallest value besides 0, and the largest one. */
 const RANGES: Readonly<
   Record<
-    Exclude<keyof DatabaseSettings, 'changes' | 'shardLeader' | 'sinks'>,
+    Exclude<keyof DatabaseSettings, 'changes' | 'shardLeader' | 'sinks' | 'protocol' | 'chain'>,
     readonly [number, number]
   >
 > = {
@@ -74,6 +81,14 @@ export function checkSettings(given: unknown): Partial<DatabaseSettings> {
   for (const [name, value] of Object.entries(given)) {
     if (name === 'sinks') {
       checkSinks(value);
+      continue;
+    }
+    if (name === 'chain') {
+      checkPolicy(value);
+      continue;
+    }
+    if (name === 'protocol') {
+      if (value !== 'raft' && value !== 'chain') throw refusal('protocol is "raft" or "chain"');
       continue;
     }
     if (name === 'changes') {

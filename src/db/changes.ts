@@ -10,6 +10,7 @@ import type { KeptChanges } from '../machine/kept-changes.ts';
 import type { Index } from '../raft/entry.ts';
 import type { Replica } from '../replica/replica.ts';
 import { TOPIC } from '../replica/topics.ts';
+import { outsideChain } from './no-data.ts';
 import type { Ask, Questions } from './questions.ts';
 
 /** Another node answers from memory or with one read of its disk. */
@@ -96,7 +97,9 @@ export class Changes {
   }
 
   #checkKept(): void {
-    const { kept } = this.#options;
+    const { kept, replica, self } = this.#options;
+    if (replica.isOutside && !replica.core.config.learners.includes(self()))
+      throw outsideChain(replica);
     if (kept === null || kept.after !== null) return;
     throw notKept('they are not recorded: set "changes" to true for the database');
   }
@@ -152,7 +155,7 @@ export class Changes {
   get #others(): readonly NodeId[] {
     const { replica, self } = this.#options;
     const { leader } = replica.leadership;
-    return replica.raft.config.members
+    return replica.core.config.members
       .map(({ id }) => id)
       .filter((id) => id !== self())
       .sort((a, b) => Number(b === leader) - Number(a === leader));

@@ -1,3 +1,4 @@
+import type { ChainView } from '../base/chain-policy.ts';
 import type { Reader } from '../base/reader.ts';
 import type { DatabaseSettings } from '../command/database-settings.ts';
 import type { Database } from './database.ts';
@@ -9,6 +10,8 @@ export interface DatabaseInfo {
   /** Its group's number; with another name or content it gets another one. */
   readonly id: number;
   readonly settings: DatabaseSettings;
+  /** Its nodes, if it is on a chain. */
+  readonly chain?: ChainView;
 }
 
 /** The databases of a cluster by name, as every node has them. */
@@ -26,7 +29,7 @@ export interface Databases {
   /** All that there are now, by name. */
   list(timeoutMs: number): Promise<readonly DatabaseInfo[]>;
   /** Makes an empty one. @throws {QuorliteError} `name-taken`, `invalid-request` */
-  create(name: string, timeoutMs: number): Promise<DatabaseInfo>;
+  create(name: string, timeoutMs: number, settings?: unknown): Promise<DatabaseInfo>;
   /** Changes some of its settings. @throws {QuorliteError} as `checkSettings` does */
   configure(name: string, change: unknown, timeoutMs: number): Promise<DatabaseInfo>;
   /** Gives another name to a copy of it, and drops it; requests wait meanwhile, or are refused. */

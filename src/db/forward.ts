@@ -17,6 +17,7 @@ import { readKey, type RequestKey, writeKey } from '../command/request-key.ts';
  *       u8   1: it may leave a transaction open         (from version 2 on)
  *       text name of the transaction that it goes on with, or empty    (likewise)
  *       u8   1 when the key of the request follows, or 0    (writes, likewise)
+ *       u8   1: the head of a chain may acknowledge it      (writes; may be missing)
  *       fields of newer nodes
  *     the work (command/layout.ts)
  *
@@ -54,6 +55,7 @@ export interface ForwardedWrite extends InTransaction {
   readonly work: Work;
   readonly timeoutMs: number;
   readonly key: RequestKey | null;
+  readonly isEarly?: boolean;
 }
 
 /** A read to answer. */
@@ -81,7 +83,8 @@ export function decodeForwardedWrite(body: Uint8Array): ForwardedWrite | Quorlit
     const timeoutMs = header.u32();
     const rest = readTransaction(header);
     const hasKey = header.left > 0 && header.u8() === 1;
-    return { work, timeoutMs, ...rest, key: hasKey ? readKey(header) : null };
+    const write = { work, timeoutMs, ...rest, key: hasKey ? readKey(header) : null };
+    return header.left > 0 && header.u8() === 1 ? { ...write, isEarly: true } : write;
   });
 }
 
@@ -98,10 +101,13 @@ function encode(
 ): Uint8Array {
   const payload = encodeWork(request.work);
   const writer = new ByteWriter(payload.length + 96);
-  if (isTransactional(request) || key !== null) {
+  const { isEarly = false } = request;
+  if (isTransactional(request) || key !== null || isEarly) {
     writer.u8(VERSION);
     header.u8(request.mayStayOpen ? 1 : 0).text(request.transaction ?? '');
     if (key !== null) writeKey(header.u8(1), key);
+    else if (isEarly) header.u8(0);
+    if (isEarly) header.u8(1);
   } else writer.u8(VERSION_LEAST);
   return writer.blob(header.view()).raw(payload).copy();
 }
@@ -196,6 +202,7 @@ const CODES = {
   'stale-read': true,
   stopping: true,
   'not-ready': true,
+  unavailable: true,
   membership: true,
   'not-member': true,
   'wrong-cluster': true,

@@ -1,5 +1,6 @@
 import { QuorliteError } from '../base/errors.ts';
 import type { DatabaseMachine } from '../machine/machine.ts';
+import type { Replica } from '../replica/replica.ts';
 import type { NodeView } from './request.ts';
 
 /** What a replicated database needs of the machine of its node. */
@@ -48,6 +49,12 @@ export function noData(leader: NodeView | null): QuorliteError {
   const other = address === '' ? 'another node' : `${leader?.id ?? ''} (${address})`;
   const text = `Cannot do this here: this node is a witness and has no data. Ask ${other}`;
   return new QuorliteError('no-data', text);
+}
+
+/** The error of what only a member of a chain can do; it names the members. */
+export function outsideChain({ core }: Replica): QuorliteError {
+  const text = 'Cannot do this here: this node is not a member of the chain. Ask one of';
+  return new QuorliteError('no-data', `${text} ${core.config.voters.join(', ')}`);
 }
 
 function refuse(): never {

@@ -6,6 +6,7 @@ import type { Address, GroupId, Incarnation, NodeId } from '../base/ids.ts';
 import { VERSION } from '../base/version.ts';
 import { type DatabaseLimits, DEFAULT_SETTINGS } from '../command/database-settings.ts';
 import { declareFunctions } from '../functions/declare.ts';
+import type { ChainCatalog } from '../host/chains/record.ts';
 import type { WriteCopy } from '../host/found-on-copy.ts';
 import { foundersIn, type WayIn } from '../host/founding.ts';
 import type { Group } from '../host/group.ts';
@@ -22,6 +23,7 @@ import type { Member } from '../raft/config.ts';
 import type { Index } from '../raft/entry.ts';
 import { TOPIC } from '../replica/topics.ts';
 import { Changes } from './changes.ts';
+import { Closing } from './closing.ts';
 import type { DatabaseGate } from './database-gate.ts';
 import { decodeError } from './forward.ts';
 import { NO_DATA } from './no-data.ts';
@@ -153,6 +155,16 @@ export class DatabaseNode {
     });
   }
 
+  /** The nodes of the cluster. */
+  get members(): readonly Member[] {
+    return this.#node.host.config.members;
+  }
+
+  /** Takes what the catalog says about chains. This comes before `add` for a new one. */
+  followChains(catalog: ChainCatalog): void {
+    this.#node.host.chains.follow(catalog);
+  }
+
   /** Who founds a new group. */
   get founders(): readonly Member[] {
     return foundersIn(this.#node.host.config);
@@ -269,9 +281,10 @@ export class DatabaseNode {
 
   /** The part of the voters that have everything of a group, as its leader here knows; 0: none. */
   replicated(group: GroupId): number {
-    const raft = this.#node.host.groups.replica(group)?.raft;
-    if (raft?.role !== 'leader') return 0;
-    const { progress, last, config } = raft.status();
+    const core = this.#node.host.groups.replica(group)?.core;
+    if (core?.protocol === 'chain') return Number(core.report().hasBegun);
+    if (core?.role !== 'leader') return 0;
+    const { progress, last, config } = core.status();
     const peers = new Set(this.#node.transport.connected().map(({ id }) => id));
     return replicatedPart(config, {
       has: (id) => progress.every((one) => one.id !== id || one.match >= last),
@@ -358,7 +371,7 @@ export class DatabaseNode {
         engine: machine,
         leaderPatienceMs,
         durations: host.measures.reads,
-        leaderContactAgeMs: () => replica.raft.leaderContactAge(clock.now()),
+        leaderContactAgeMs: () => replica.core.leaderContactAge(clock.now()),
       }),
       verification: new Verification({ self, replica, machine, questions, clock }),
       changes: new Changes({
@@ -380,10 +393,14 @@ export class DatabaseNode {
       copy: (path, done) => {
         machine.snapshot(path, done);
       },
-      closing: machine,
-      onlyReads: (statements, rights) => machine.onlyReads(statements, rights),
+      closing: new Closing({ replica, machine, questions, clock }),
+      onlyReads: (statements, rights) =>
+        !replica.isOutside && machine.onlyReads(statements, rights),
       connected: () => transport.connected(),
-      usable: () => !replica.raft.status().recovering && !replica.damaged,
+      usable: () =>
+        !replica.core.status().recovering &&
+        !replica.damaged &&
+        (!replica.isChain || host.chains.hasCoordinator),
       status: () => this.status(group),
     });
   }

@@ -63,6 +63,12 @@ function refusal(reason: RefusalReason): QuorliteError {
         'disk-full',
         'Cannot take the write: the disk of the leader is full. Free some space; reads go on',
       );
+    case 'short-chain':
+      return new QuorliteError(
+        'unavailable',
+        'Cannot take the write: the chain has too few members. Start the nodes that are down, ' +
+          'or lower its minimum',
+      );
     case 'pending':
     case 'not-ready':
     case 'invalid':

@@ -5,7 +5,7 @@ import type { Clock } from '../base/clock.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { Histogram } from '../base/histogram.ts';
 import type { GroupId, NodeId } from '../base/ids.ts';
-import type { Random } from '../base/prng.ts';
+import { below, type Random } from '../base/prng.ts';
 import { WaitingReader } from '../base/reader.ts';
 import type { Settle } from '../base/settle.ts';
 import type { Work } from '../command/command.ts';
@@ -23,6 +23,7 @@ import {
   encodeForwardedRead,
   encodeForwardedReply,
 } from './forward.ts';
+import { outsideChain } from './no-data.ts';
 import { OpenRead } from './open-read.ts';
 import {
   type HeldTransaction,
@@ -55,6 +56,12 @@ export interface ReadEngine {
 interface ReadTransaction {
   readonly kept: KeptState;
   readonly rights: TableRights | undefined;
+}
+
+/** When a read ends, and until when it looks for a node that can answer it. */
+interface Deadlines {
+  readonly deadline: number;
+  readonly leaderDeadline: number;
 }
 
 /** Of the states that are kept, for clients with rights on single tables. */
@@ -122,14 +129,15 @@ export class Reading {
       this.#goOn(request, request.transaction, open);
       return;
     }
-    if (request.minIndex > this.#options.replica.applied) {
+    const { replica } = this.#options;
+    if (request.minIndex > replica.applied && !replica.isOutside) {
       this.#whenNewEnough(request, open);
       return;
     }
     const now = this.#options.clock.now();
     const deadline = now + request.timeoutMs;
     const leaderDeadline = now + this.#options.leaderPatienceMs;
-    if (this.#options.replica.isWitness) {
+    if (replica.isWitness || replica.isOutside) {
       // No read has weaker promises than `none`, and bounds do not travel with it.
       const level = request.level === 'none' ? 'linearizable' : request.level;
       this.#onLeader({ ...request, level }, deadline, leaderDeadline, open);
@@ -193,12 +201,18 @@ export class Reading {
   }
 
   #stale(request: ReadRequest, deadline: number, open: OpenRead): void {
-    const { freshnessMs: bound, isFreshnessStrict } = request;
-    if (bound > 0 && this.#options.leaderContactAgeMs() > bound) {
+    const { freshnessMs: bound, isFreshnessStrict, maxLag } = request;
+    const { replica } = this.#options;
+    if (maxLag !== undefined && !replica.isWithin(maxLag)) {
+      this.#linearizable({ ...request, level: 'linearizable' }, deadline, open);
+      return;
+    }
+    // A chain has no heartbeats, so its bound is always the strict one.
+    if (bound > 0 && !replica.isChain && this.#options.leaderContactAgeMs() > bound) {
       open.reject(new QuorliteError('stale-read', 'stale read'));
       return;
     }
-    if (bound > 0 && isFreshnessStrict) this.#fresh(request, deadline, open);
+    if (bound > 0 && (isFreshnessStrict || replica.isChain)) this.#fresh(request, deadline, open);
     else this.#local(request, deadline, 0, open);
   }
 
@@ -206,7 +220,7 @@ export class Reading {
   #fresh(request: ReadRequest, deadline: number, open: OpenRead): void {
     const { clock, replica, leaderPatienceMs } = this.#options;
     const now = clock.now();
-    if (replica.isLeader || now - this.#completeMs <= request.freshnessMs) {
+    if ((replica.isLeader && !replica.isChain) || now - this.#completeMs <= request.freshnessMs) {
       this.#local(request, deadline, 0, open);
       return;
     }
@@ -227,11 +241,10 @@ export class Reading {
           this.#local(request, deadline, outcome.index, open);
           return;
         case 'timeout':
-          open.reject(
-            this.#options.replica.damaged
-              ? damagedHere()
-              : new QuorliteError('no-leader', 'leader not found: no majority confirmed the read'),
-          );
+          open.reject(unconfirmed(this.#options.replica));
+          return;
+        case 'outside':
+          if (!open.isOver) this.#onLeader(request, deadline, deadline, open);
           return;
         case 'stopping':
           open.reject(new QuorliteError('stopping', 'Cannot read: the node is stopping'));
@@ -241,6 +254,10 @@ export class Reading {
 
   #onLeader(request: ReadRequest, deadline: number, leaderDeadline: number, open: OpenRead): void {
     const { replica } = this.#options;
+    if (replica.isChain && request.level !== 'strong') {
+      this.#onMember({ ...request, level: 'linearizable' }, { deadline, leaderDeadline }, open);
+      return;
+    }
     if (replica.isLeader) {
       if (request.level === 'strong') this.#strong(request, deadline, leaderDeadline, open);
       // Before that, acknowledged writes of the leader before may be missing here.
@@ -258,6 +275,16 @@ export class Reading {
     }
   }
 
+  /** Every member of a chain answers from its own data. Other nodes ask one of the members. */
+  #onMember(request: ReadRequest, until: Deadlines, open: OpenRead): void {
+    const { replica, random } = this.#options;
+    const { voters } = replica.core.config;
+    const member = replica.isOutside ? voters[below(random, voters.length)] : undefined;
+    if (member === undefined) this.#linearizable(request, until.deadline, open);
+    else if (request.forward) this.#forward(member, request, until, open);
+    else open.reject(new QuorliteError('not-leader', outsideChain(replica).message));
+  }
+
   #strong(request: ReadRequest, deadline: number, leaderDeadline: number, open: OpenRead): void {
     this.#options.replica.propose({
       run: null,
@@ -271,12 +298,7 @@ export class Reading {
     });
   }
 
-  #forward(
-    leader: NodeId,
-    request: ReadRequest,
-    until: { readonly deadline: number; readonly leaderDeadline: number },
-    open: OpenRead,
-  ): void {
+  #forward(leader: NodeId, request: ReadRequest, until: Deadlines, open: OpenRead): void {
     const { clock, questions } = this.#options;
     const timeoutMs = Math.max(1, Math.ceil(until.deadline - clock.now()));
     const { transaction = null, mayStayOpen = false } = request;
@@ -310,7 +332,9 @@ export class Reading {
   #wait(request: ReadRequest, deadline: number, leaderDeadline: number, open: OpenRead): void {
     const now = this.#options.clock.now();
     if (now >= deadline || now >= leaderDeadline) {
-      open.reject(new QuorliteError('no-leader', 'leader not found'));
+      const { replica } = this.#options;
+      if (replica.isOutside) open.reject(outsideChain(replica));
+      else open.reject(new QuorliteError('no-leader', 'leader not found'));
       return;
     }
     if (refusesWait(this.#options.replica, open)) return;
@@ -402,6 +426,17 @@ export class Reading {
       reader.leave();
     };
   }
+}
+
+function unconfirmed({ damaged, isChain }: Replica): QuorliteError {
+  if (damaged) return damagedHere();
+  if (!isChain)
+    return new QuorliteError('no-leader', 'leader not found: no majority confirmed the read');
+  return new QuorliteError(
+    'unavailable',
+    'Cannot read here: this node cannot reach the coordinator or the tail of its chain, and may ' +
+      'have been removed. Ask another node',
+  );
 }
 
 function damagedHere(): QuorliteError {

@@ -14,16 +14,15 @@ import { ROLLBACK } from '../machine/rollback.ts';
 import type { Config, Member } from '../raft/config.ts';
 import type { Index } from '../raft/entry.ts';
 import type { Machine } from '../replica/machine.ts';
-import type { ProposalOutcome } from '../replica/outcome.ts';
 import type { Replica } from '../replica/replica.ts';
 import { TOPIC } from '../replica/topics.ts';
 import { type BackUp, beginBackup } from './backup.ts';
 import type { Changes, ChangesRequest } from './changes.ts';
+import type { Closing } from './closing.ts';
 import { decodeError } from './forward.ts';
 import type { GroupDatabase } from './group-database.ts';
-import { noData } from './no-data.ts';
+import { noData, outsideChain } from './no-data.ts';
 import { onlyReads } from './open-transactions.ts';
-import { errorOf } from './outcome-errors.ts';
 import type { Questions } from './questions.ts';
 import type { Reading } from './read.ts';
 import {
@@ -37,7 +36,6 @@ import {
   type Reply,
   type WriteRequest,
 } from './request.ts';
-import { tryAgain } from './try-again.ts';
 import type { Verification, Verified, VerifyRequest } from './verify.ts';
 import type { Writes, WrittenReply } from './write.ts';
 
@@ -64,14 +62,6 @@ const UNCOUNTED_BYTES = 65_536;
 export interface PeerView {
   readonly id: NodeId;
   readonly version: string;
-}
-
-/** Who has closed the database; it changes with the next entry. */
-export interface Closing {
-  /** The group whose database takes the place of this one; or 0. */
-  readonly closedBy: GroupId;
-  /** Gives whether that is news. */
-  setClosedBy(by: GroupId): boolean;
 }
 
 /** The layers below, put together by `open.ts`. */
@@ -131,6 +121,7 @@ export class ReplicatedDatabase implements GroupDatabase {
           transaction,
           mayStayOpen,
           key,
+          isEarly: request.acknowledge === 'head',
           reader,
         },
         settle,
@@ -172,7 +163,7 @@ export class ReplicatedDatabase implements GroupDatabase {
 
   readiness(): Readiness {
     const { replica, usable } = this.#parts;
-    const { commit } = replica.raft.status();
+    const { commit } = replica.core.status();
     return {
       leader: this.leader()?.clientAddress ?? null,
       store: usable(),
@@ -185,6 +176,7 @@ export class ReplicatedDatabase implements GroupDatabase {
     return new Promise((resolve, reject) => {
       replica.read(clock.now() + timeoutMs, (outcome) => {
         if (outcome.kind === 'ready') resolve();
+        else if (outcome.kind === 'outside') reject(outsideChain(replica));
         else reject(new QuorliteError('timeout', 'Cannot catch up with the leader in time'));
       });
     });
@@ -216,6 +208,7 @@ export class ReplicatedDatabase implements GroupDatabase {
     const { content, level, timeoutMs, reader } = request;
     checkBackup(content);
     if (this.#parts.replica.isWitness) throw noData(this.leader());
+    if (this.#parts.replica.isOutside) throw outsideChain(this.#parts.replica);
     const read = { ...NO_BOUNDS, work: NO_WORK, level, timeoutMs, forward: false } as const;
     // From now on this node's data is as new as asked.
     const { servedBy } = await this.query(reader === undefined ? read : { ...read, reader });
@@ -241,44 +234,11 @@ export class ReplicatedDatabase implements GroupDatabase {
   }
 
   close(by: GroupId, timeoutMs: number): Promise<boolean> {
-    // Who began later takes its place.
-    return this.#setClosedBy((now) => Math.max(now, by), timeoutMs);
+    return this.#parts.closing.set('close', by, timeoutMs);
   }
 
   async reopen(by: GroupId | null, timeoutMs: number): Promise<void> {
-    await this.#setClosedBy((now) => (by === null || by === now ? 0 : now), timeoutMs);
-  }
-
-  async #setClosedBy(next: (now: GroupId) => GroupId, timeoutMs: number): Promise<boolean> {
-    const { replica, clock, self, closing } = this.#parts;
-    let isNews = false;
-    const run = (): Uint8Array => {
-      isNews = closing.setClosedBy(next(closing.closedBy)) || isNews;
-      return NO_BYTES;
-    };
-    const deadline = clock.now() + timeoutMs;
-    for (;;) {
-      try {
-        // Only the leader can, so this node leads.
-        if (!replica.isLeader) await this.transferLeadership(self().id, timeoutMs);
-        await this.#propose(run, deadline);
-        return isNews;
-      } catch (error) {
-        // To do it twice is as good as once.
-        if (clock.now() >= deadline) throw error;
-        await new Promise<void>((resolve) => void tryAgain({ replica, clock }, resolve));
-      }
-    }
-  }
-
-  #propose(run: () => Uint8Array, deadline: number): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const done = (outcome: ProposalOutcome): void => {
-        if (outcome.kind === 'applied') resolve();
-        else reject(errorOf(outcome));
-      };
-      this.#parts.replica.propose({ run, deadline, done });
-    });
+    await this.#parts.closing.set('open', by ?? 0, timeoutMs);
   }
 
   compact(): Promise<boolean> {
@@ -298,7 +258,7 @@ export class ReplicatedDatabase implements GroupDatabase {
   }
 
   #config(): Config {
-    return this.#parts.replica.raft.config;
+    return this.#parts.replica.core.config;
   }
 
   /** What every request of a client passes, whatever protocol brought it. */

@@ -104,7 +104,7 @@ export function reportOf({ node, machines, places, names }: ReportParts): NodeRe
 }
 
 function replicaReport(replica: Replica): Omit<DatabaseReport, 'name' | 'bytes'> {
-  const { role, term, leader, last, commit, progress } = replica.raft.status();
+  const { role, term, leader, last, commit, progress } = replica.core.status();
   return {
     role,
     term,

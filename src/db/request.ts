@@ -15,6 +15,11 @@ export interface WriteRequest {
   readonly timeoutMs: number;
   /** Let the leader do it when this node is not; false answers `not-leader`. */
   readonly forward: boolean;
+  /**
+   * `head`: a chain answers once the write is on its head's disk. Reads may not see the write yet,
+   * and it is lost if the head fails now. Missing, or with Raft: the answer follows the commit.
+   */
+  readonly acknowledge?: 'head' | 'tail' | undefined;
   /** Goes on with the transaction of this name, from the last reply; missing: none. */
   readonly transaction?: string;
   /** It may leave a transaction open for the next request; missing: that is an error. */
@@ -42,6 +47,8 @@ export interface ReadBounds {
   readonly freshnessMs: number;
   /** The answer itself is not older than that, too: this node may hear a leader and be behind. */
   readonly isFreshnessStrict: boolean;
+  /** With level `none`: the answer lacks at most this many committed entries; missing: any. */
+  readonly maxLag?: number | undefined;
   /** Log index that the answer must not be older than: waits for it. 0 is none. */
   readonly minIndex: number;
 }

@@ -92,10 +92,10 @@ function replicaStatus({ replica, node }: StatusParts): ReplicaStatus {
       voter: false,
     };
   }
-  const raft = replica.raft.status();
+  const raft = replica.core.status();
   const { voters, votersOutgoing, members } = raft.config;
   const { id } = node.host.self;
-  const isMember = members.some((member) => member.id === id);
+  const isMember = replica.isOutside || members.some((member) => member.id === id);
   const known = members.find((member) => member.id === replica.leadership.leader) ?? null;
   const leader = isMember ? known : null;
   return {
@@ -109,7 +109,7 @@ function replicaStatus({ replica, node }: StatusParts): ReplicaStatus {
     snapshotIndex: raft.first - 1,
     logBytes: replica.logBytes,
     recovering: raft.recovering,
-    leaderContactAgeMs: replica.raft.leaderContactAge(node.clock.now()),
+    leaderContactAgeMs: replica.core.leaderContactAge(node.clock.now()),
     peers: members.filter((member) => member.id !== id).length,
     voter: voters.includes(id) || votersOutgoing.includes(id),
   };

@@ -93,6 +93,7 @@ export class Verification {
   #current(deadline: number, settle: Settle<number>): void {
     this.#options.replica.read(deadline, (outcome) => {
       if (outcome.kind === 'ready') settle.resolve(outcome.index);
+      else if (outcome.kind === 'outside') this.#hold(deadline, settle);
       else settle.reject(new QuorliteError('no-leader', 'leader not found: cannot compare'));
     });
   }

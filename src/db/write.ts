@@ -48,6 +48,8 @@ export interface OutgoingWrite {
   readonly mayStayOpen: boolean;
   /** Null: it is executed as often as it is handed over. */
   readonly key: RequestKey | null;
+  /** See `Pending`. */
+  readonly isEarly?: boolean;
   /** See `WriteRequest`. */
   readonly reader?: Reader | undefined;
 }
@@ -136,6 +138,7 @@ export class Writes {
     const command = this.#commandOf(write, deadline);
     this.#replica.propose({
       run: command.run,
+      isEarly: write.isEarly,
       deadline,
       ...(transaction === null ? {} : { transaction }),
       done: (outcome) => {
@@ -172,6 +175,7 @@ export class Writes {
     const command = this.#commandOf(write, deadline);
     this.#replica.resume({
       run: command.run,
+      isEarly: write.isEarly,
       deadline,
       transaction: held.state,
       done: (outcome) => {

@@ -3,20 +3,12 @@ import type { QuorliteError } from '../base/errors.ts';
 import type { GroupId, NodeId } from '../base/ids.ts';
 import type { Config } from '../raft/config.ts';
 import type { Leadership } from '../raft/effects.ts';
-import type { Machine } from '../replica/machine.ts';
-import type { Measures } from '../replica/measures.ts';
 import type { Replica } from '../replica/replica.ts';
 import { TOPIC } from '../replica/topics.ts';
 import type { Absence } from './absence.ts';
-import type { Host } from './host.ts';
-import { makeReplica } from './make-replica.ts';
+import { makeReplica, type ReplicaParts } from './make-replica.ts';
 import { Membership } from './membership.ts';
-import {
-  isWitness,
-  type NodeHostOptions,
-  type NodePorts,
-  type RestoredGroup,
-} from './node-ports.ts';
+import { isWitness, type NodePorts } from './node-ports.ts';
 import { SnapshotTraffic } from './snapshot-traffic.ts';
 import { Transfers } from './transfers.ts';
 
@@ -42,19 +34,14 @@ export class Group {
   readonly #snapshots: SnapshotTraffic;
 
   /** Starts it: from now on the replica takes turns of `host`. */
-  constructor(parts: {
-    readonly group: GroupId;
-    readonly machine: Machine;
-    readonly restored: RestoredGroup | null;
-    readonly options: NodeHostOptions;
-    readonly ports: NodePorts;
-    readonly host: Host;
-    readonly absence: Absence;
-    /** Whether a database still has a node as a member. */
-    readonly isNeeded: (id: NodeId) => boolean;
-    readonly measures: Measures;
-    readonly events: GroupEvents;
-  }) {
+  constructor(
+    parts: Omit<ReplicaParts, 'events'> & {
+      readonly absence: Absence;
+      /** Whether a database still has a node as a member. */
+      readonly isNeeded: (id: NodeId) => boolean;
+      readonly events: GroupEvents;
+    },
+  ) {
     const { group, machine, options, ports, host, measures, events } = parts;
     const { clock, logger } = ports;
     this.id = group;
@@ -74,7 +61,8 @@ export class Group {
         onLeadership: (leadership) => {
           logger.info?.('Leadership changed', { group, ...leadership });
           events.onLeadership(leadership);
-          this.membership.onChange();
+          // The coordinator decides who is a member of a chain.
+          if (!this.replica.isChain) this.membership.onChange();
         },
         onSnapshotNeeded: (request) => {
           this.#snapshots.send(request);
@@ -107,8 +95,10 @@ export class Group {
       answer(null, NO_BYTES);
     });
     this.transfers = new Transfers({ replica, calls: ports.calls, clock });
-    if (this.replica.raft.config.voters.length === 1) this.replica.raft.standSoon();
-    host.add(this.replica);
+    const { core } = replica;
+    if (core.protocol === 'raft' && core.config.voters.length === 1) core.standSoon();
+    host.add(replica);
+    parts.chains.onOpened(replica);
     if (made.unfinished !== null) this.#snapshots.finish(made.unfinished);
   }
 

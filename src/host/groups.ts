@@ -249,7 +249,8 @@ export class Groups {
   /** Whether a group has `id` as a member for good, as far as this node knows. */
   hasMember(id: NodeId): boolean {
     return [...this.#residents.values()].some((resident) => {
-      const settled = resident.open?.group.replica.raft.settledConfig?.members;
+      const core = resident.open?.group.replica.core;
+      const settled = core?.protocol === 'raft' ? core.settledConfig?.members : undefined;
       return (settled ?? membersOf(resident)).some((member) => member.id === id);
     });
   }
@@ -316,9 +317,10 @@ export class Groups {
     resident.open = { group, machine, isHeld };
     resident.log = null;
     resident.stage = 'awake';
-    const { raft } = group.replica;
-    if (resident.isWanted) this.#lead(group);
-    else if (resident.waiting.every(({ packet }) => packet.kind === 'call')) raft.standSoon();
+    const { core } = group.replica;
+    if (core.protocol === 'chain') resident.staysAwake = true;
+    else if (resident.isWanted) this.#lead(group);
+    else if (resident.waiting.every(({ packet }) => packet.kind === 'call')) core.standSoon();
     group.membership.follow(this.#members);
     if (isHeld) group.replica.hold();
     if (!isHeld || resident.isWanted) this.#use(resident);
@@ -461,15 +463,16 @@ export class Groups {
 
   #canSleepAt(resident: Resident, at: Position): boolean {
     if (resident.stage !== 'awake' || resident.open === null || this.#closed) return false;
+    if (!this.#isUnused(resident)) return false;
     const now = this.#restingPlace(resident);
-    return this.#isUnused(resident) && now?.index === at.index && now.term === at.term;
+    return now?.index === at.index && now.term === at.term;
   }
 
   #sleep(resident: Resident): void {
     const { group, machine } = must(resident.open, () => 'It is not awake');
     resident.stage = 'leaving';
     resident.open = null;
-    resident.log = logOf(group.replica);
+    resident.log = resident.isRemoved ? null : logOf(group.replica);
     resident.durable = machine.durable;
     const { isUsed } = resident;
     if (isUsed) this.#port.onAsleep(group.id);

@@ -1,7 +1,7 @@
 import type { Clock, Timer } from '../base/clock.ts';
 import type { GroupId, NodeId } from '../base/ids.ts';
 import type { Hello, Transport } from '../peer/transport.ts';
-import type { Message } from '../raft/message.ts';
+import type { CoreMessage } from '../replica/core.ts';
 import type { Replica } from '../replica/replica.ts';
 
 /** Rounds of one turn: a write that became durable at once may ask for the next. */
@@ -76,20 +76,20 @@ export class Host {
   }
 
   /** A message for the core of a group. */
-  onMessage(group: GroupId, message: Message): void {
+  onMessage(group: GroupId, message: CoreMessage): void {
     this.#replicas.get(group)?.onMessage(message);
   }
 
   onConnected(peer: Hello): void {
     for (const replica of this.#replicas.values()) {
-      replica.raft.connectionOpened(peer.id, peer.recovering.includes(replica.group));
+      replica.core.connectionOpened(peer.id, peer.recovering.includes(replica.group));
       this.schedule(replica.group);
     }
   }
 
   onDisconnected(peer: NodeId): void {
     for (const replica of this.#replicas.values()) {
-      replica.raft.connectionClosed(peer);
+      replica.core.connectionClosed(peer);
       this.schedule(replica.group);
     }
   }

@@ -51,6 +51,7 @@ function start(disk: MemoryDisk, applied: number) {
     rememberCluster: () => {},
   };
   return makeReplica({
+    chains: { has: () => false, needLease: () => {}, onOpened: () => {} },
     group: CLUSTER_GROUP,
     machine,
     options: OPTIONS,

@@ -1,15 +1,22 @@
 import { assert } from '../base/assert.ts';
 import type { GroupId } from '../base/ids.ts';
+import { Chain } from '../chain/chain.ts';
+import { encodeChainMessage } from '../peer/chain-codec.ts';
+import type { Packet } from '../peer/transport.ts';
 import { EMPTY_CONFIG } from '../raft/config-codec.ts';
 import type { Config } from '../raft/config.ts';
 import type { Leadership, SnapshotMark, SnapshotRequest } from '../raft/effects.ts';
 import type { Index } from '../raft/entry.ts';
+import { completeOptions } from '../raft/options.ts';
 import { Raft, type Restored } from '../raft/raft.ts';
 import { PERSIST_DEFAULT } from '../replica/compaction.ts';
+import type { Core, CoreMessage } from '../replica/core.ts';
 import type { Machine } from '../replica/machine.ts';
 import type { Measures } from '../replica/measures.ts';
 import { Replica } from '../replica/replica.ts';
+import { TOPIC } from '../replica/topics.ts';
 import type { Snapshot } from '../storage/snapshot-file.ts';
+import type { Chains } from './chains/chains.ts';
 import type { Host } from './host.ts';
 import {
   isWitness,
@@ -37,19 +44,23 @@ export interface MadeReplica {
   readonly unfinished: Snapshot | null;
 }
 
-/** Puts a group's core, log and machine together from what the disk gave back. */
-export function makeReplica(parts: {
+/** What a replica is made from. */
+export interface ReplicaParts {
   readonly group: GroupId;
   readonly machine: Machine;
   readonly options: NodeHostOptions;
   readonly ports: NodePorts;
   readonly restored: RestoredGroup | null;
   readonly host: Host;
+  readonly chains: Pick<Chains, 'has' | 'needLease' | 'onOpened'>;
   readonly measures: Measures;
   readonly events: ReplicaEvents;
-}): MadeReplica {
+}
+
+/** Puts a group's core, log and machine together from what the disk gave back. */
+export function makeReplica(parts: ReplicaParts): MadeReplica {
   const { group, machine, options, ports, host, measures, events } = parts;
-  const { clock, random, logger, transport, journal, snapshots } = ports;
+  const { clock, logger, transport, journal, snapshots } = ports;
   const start = reconcile(parts.restored, machine.applied, snapshots.list(group));
   if (start.lost !== null) logger.warn?.('Waiting for a copy of the state', { reason: start.lost });
   if (start.restored.recovering && (parts.restored?.recovering ?? null) === null) {
@@ -57,21 +68,10 @@ export function makeReplica(parts: {
     journal.damaged(group, start.lost ?? 'the state outlived the log', () => {});
     journal.flush();
   }
-  const raft = new Raft(
-    {
-      id: options.id,
-      group,
-      electionTimeoutMs: options.electionTimeoutMs,
-      heartbeatIntervalMs: options.heartbeatIntervalMs,
-      leases: options.leases,
-    },
-    start.restored,
-    random,
-    clock.now(),
-  );
+  const core = makeCore(parts, start.restored);
   const replica = new Replica({
     group,
-    raft,
+    core,
     machine,
     clock,
     measures,
@@ -82,8 +82,10 @@ export function makeReplica(parts: {
     isWitness: isWitness(options, group),
     port: {
       send: (message) => {
-        transport.send(message.to, { kind: 'raft', group, message });
+        if (message.kind === 'version-query') measures.versionQueries++;
+        transport.send(message.to, packetOf(group, message));
       },
+      ...(core.protocol === 'chain' ? { needLease: () => parts.chains.needLease(group) } : {}),
       append: (id, write, done) => {
         journal.append(id, write, done);
       },
@@ -98,6 +100,21 @@ export function makeReplica(parts: {
     },
   });
   return { replica, unfinished: start.unfinished };
+}
+
+function makeCore({ group, options, ports, chains }: ReplicaParts, restored: Restored): Core {
+  const { id, incarnation, electionTimeoutMs, heartbeatIntervalMs, leases } = options;
+  const settings = completeOptions({ id, group, electionTimeoutMs, heartbeatIntervalMs, leases });
+  const start = [restored, ports.random, ports.clock.now()] as const;
+  if (!chains.has(group)) return new Raft(settings, ...start);
+  const timing = { retryMs: heartbeatIntervalMs, patienceMs: 2 * electionTimeoutMs };
+  return new Chain({ ...settings, incarnation, ...timing }, ...start);
+}
+
+function packetOf(group: GroupId, message: CoreMessage): Packet {
+  if (!('epoch' in message)) return { kind: 'raft', group, message };
+  const topic = message.kind === 'forward' ? TOPIC.chainEntries : TOPIC.chain;
+  return { kind: 'note', group, topic, body: encodeChainMessage(message) };
 }
 
 /** What a group starts from. */

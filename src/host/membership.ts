@@ -144,6 +144,7 @@ export class Membership {
    * another data directory is another member, which comes when the old one is gone.
    */
   follow(members: readonly Member[]): void {
+    if (this.#replica.isChain) return;
     this.#wanted = members;
     this.#follow();
   }

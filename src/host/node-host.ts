@@ -10,6 +10,7 @@ import type { Machine } from '../replica/machine.ts';
 import { Measures } from '../replica/measures.ts';
 import { TOPIC } from '../replica/topics.ts';
 import { admit, removedText } from './admission.ts';
+import { Chains } from './chains/chains.ts';
 import { Contacts } from './contacts.ts';
 import { Entrance } from './entrance.ts';
 import { foundingWriteOnCopy, type InitialData, type WriteCopy } from './found-on-copy.ts';
@@ -49,6 +50,8 @@ const REFUSAL = /^(wrong-incarnation|wrong-version|not-member|wrong-cluster): (.
 export class NodeHost implements TransportEvents {
   /** The groups besides that of the cluster. */
   readonly groups: Groups;
+  /** What the groups that are chains need besides. */
+  readonly chains: Chains;
   /** Requests about the cluster: join and remove. */
   readonly requests: ClusterRequests;
   readonly measures: Measures = new Measures();
@@ -83,6 +86,7 @@ export class NodeHost implements TransportEvents {
     const { id: self, way } = options;
     this.#contacts = new Contacts(ports, { self, way, measures: this.measures });
     this.#host = new Host(ports);
+    this.chains = new Chains(options, ports, this.#host);
     this.groups = this.#makeGroups();
     this.requests = new ClusterRequests({
       group: CLUSTER_GROUP,
@@ -93,9 +97,7 @@ export class NodeHost implements TransportEvents {
         inside: () => this.#inside(),
         refusal: (member) => this.admit({ ...this.#hello(), ...member, cluster: null }),
         mayJoin: options.mayJoin,
-        schedule: () => {
-          this.#host.schedule(CLUSTER_GROUP);
-        },
+        schedule: () => this.#host.schedule(CLUSTER_GROUP),
       },
     });
     this.#reaper = new Reaper({
@@ -103,9 +105,7 @@ export class NodeHost implements TransportEvents {
       absence: this.#contacts.absence,
       limits: options.reapAfterMs,
       led: () => (this.isLeader ? this.config : null),
-      remove: (id, timeoutMs, done) => {
-        this.requests.remove(id, timeoutMs, done);
-      },
+      remove: (id, timeoutMs, done) => this.requests.remove(id, timeoutMs, done),
     });
   }
 
@@ -208,7 +208,7 @@ export class NodeHost implements TransportEvents {
   /** Hands leadership over if there is somebody to take it; `done` when it happened or cannot. */
   handOver(timeoutMs: number, done: () => void): void {
     const replicas = [...this.#awake.values()].map(({ replica }) => replica);
-    handOver(replicas, { clock: this.#ports.clock, timeoutMs }, done);
+    this.chains.leave(() => handOver(replicas, { clock: this.#ports.clock, timeoutMs }, done));
   }
 
   /** Stops taking part. The ports are closed by their owner. */
@@ -217,6 +217,7 @@ export class NodeHost implements TransportEvents {
     this.#entrance?.stop();
     this.#reaper.close();
     this.#farewell?.cancel();
+    this.chains.close();
     this.groups.close();
     for (const group of this.#awake.values()) group.close();
     this.#host.close();
@@ -225,7 +226,7 @@ export class NodeHost implements TransportEvents {
   onPacket(from: NodeId, packet: Packet): void {
     if (this.#stopped || this.groups.onPacket(from, packet)) return;
     if (packet.kind === 'raft') this.#host.onMessage(packet.group, packet.message);
-    else this.#ports.calls.onPacket(from, packet);
+    else if (!this.chains.onPacket(from, packet)) this.#ports.calls.onPacket(from, packet);
   }
 
   onConnected(peer: Hello): void {
@@ -242,6 +243,7 @@ export class NodeHost implements TransportEvents {
     this.groups.onDisconnected(peer);
     this.#ports.calls.onDisconnected(peer);
     this.#host.onDisconnected(peer);
+    this.chains.onDisconnected(peer);
   }
 
   admit(peer: Hello): string | null {
@@ -274,7 +276,7 @@ export class NodeHost implements TransportEvents {
     const { way } = this.#contacts;
     const founders = this.#cluster === null ? way.founders : '';
     const recovering = [...this.#awake.values()]
-      .filter(({ replica }) => replica.raft.status().recovering)
+      .filter(({ replica }) => replica.core.status().recovering)
       .map(({ id }) => id);
     const restored = this.#ports.restored(CLUSTER_GROUP);
     if (!this.#awake.has(CLUSTER_GROUP) && (restored?.recovering ?? null) !== null) {
@@ -394,34 +396,20 @@ export class NodeHost implements TransportEvents {
         journal.append(group, write, () => {});
         journal.flush();
       },
-      openMachine: (group, done) => {
-        this.#ports.openMachine(group, done);
-      },
-      closeMachine: (machine, done) => {
-        this.#ports.closeMachine(machine, done);
-      },
+      openMachine: (group, done) => this.#ports.openMachine(group, done),
+      closeMachine: (machine, done) => this.#ports.closeMachine(machine, done),
       open: (group, machine, log) => this.#open(group, machine, log),
-      remove: (group) => {
-        this.#ports.removeGroup(group);
-      },
+      remove: (group) => this.#ports.removeGroup(group),
       close: (group) => {
         group.close();
         this.#host.remove(group.replica);
         calls.forget(group.id);
         this.#awake.delete(group.id);
       },
-      deliver: (from, packet) => {
-        this.onPacket(from, packet);
-      },
-      onAwake: (group) => {
-        this.#events.onAwake(group);
-      },
-      onAsleep: (group) => {
-        this.#events.onAsleep(group);
-      },
-      fatal: (error) => {
-        this.fail(error);
-      },
+      deliver: (from, packet) => this.onPacket(from, packet),
+      onAwake: (group) => this.#events.onAwake(group),
+      onAsleep: (group) => this.#events.onAsleep(group),
+      fatal: (error) => this.fail(error),
     });
   }
 
@@ -434,13 +422,15 @@ export class NodeHost implements TransportEvents {
       options: this.#options,
       ports: this.#ports,
       host: this.#host,
+      chains: this.chains,
       absence: this.#contacts.absence,
-      isNeeded: (id) => (isCluster && !this.groups.knowsGroupsOf(id)) || this.groups.hasMember(id),
+      isNeeded: (id) =>
+        (isCluster && !this.groups.knowsGroupsOf(id)) ||
+        this.groups.hasMember(id) ||
+        this.chains.hasMember(id),
       measures: this.measures,
       events: {
-        fatal: (error) => {
-          this.fail(error);
-        },
+        fatal: (error) => this.fail(error),
         onConfig: () => {
           if (!isCluster) return;
           for (const done of this.#unconfigured.splice(0)) done();
@@ -459,7 +449,7 @@ export class NodeHost implements TransportEvents {
     });
     this.#awake.set(group, opened);
     if (this.#refusesWrites) opened.replica.refuseWrites(true);
-    if (opened.replica.raft.status().recovering) this.#ports.transport.setHello(this.#hello());
+    if (opened.replica.core.status().recovering) this.#ports.transport.setHello(this.#hello());
     return opened;
   }
 
@@ -467,6 +457,7 @@ export class NodeHost implements TransportEvents {
   #onLeader({ membership }: Group, leader: NodeId | null): void {
     for (const hello of [this.self, ...this.#ports.transport.connected()])
       membership.onHello(hello);
+    this.chains.onLeader();
     if (leader !== null && this.#contacts.onLeader()) this.#connect();
   }
 

@@ -61,12 +61,13 @@ export function isBehind({ open, isUsed }: Resident): boolean {
 
 /** The entry after which the log begins of a group that is awake. */
 export function logStartOf({ open }: Resident): Index {
-  return must(open, () => 'It is not awake').group.replica.raft.first - 1;
+  return must(open, () => 'It is not awake').group.replica.core.first - 1;
 }
 
-/** The members of a group as far as this node knows them. */
+/** The members of a group as far as this node knows them. Those of a chain are in the catalog. */
 export function membersOf({ open, log, plan }: Resident): readonly Member[] {
-  if (open !== null) return open.group.replica.raft.config.members;
+  const core = open?.group.replica.core;
+  if (core !== undefined) return core.protocol === 'raft' ? core.config.members : [];
   return log === null ? plan.founders : membersIn(log);
 }
 

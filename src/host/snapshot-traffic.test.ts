@@ -43,7 +43,7 @@ class Fixture {
     applied: MARK.index,
     isLeader: true,
     leadership: { leader: 'a' },
-    raft: {
+    core: {
       commit: MARK.index,
       first: 1,
       config: MARK.config,
@@ -160,7 +160,7 @@ test('send() uses a copy that is there while the log leads on from it', () => {
   traffic.send({ to: 'c', minimum: MARK });
   clock.settle();
   assert.equal(fixture.copies, 1);
-  replica.raft.first = MARK.index + 2;
+  replica.core.first = MARK.index + 2;
   replica.applied = MARK.index + 5;
   traffic.send({ to: 'c', minimum: MARK });
   clock.settle();

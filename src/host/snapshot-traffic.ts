@@ -85,7 +85,7 @@ export class SnapshotTraffic {
 
   /** The core says that a follower needs a copy. */
   send(request: SnapshotRequest): void {
-    const to = this.#replica.raft.config.members.find(({ id }) => id === request.to);
+    const to = this.#replica.core.config.members.find(({ id }) => id === request.to);
     if (to !== undefined && isWitness(to, this.#group)) this.#sendMark(to.id);
     else this.#catchUp.start(request);
   }
@@ -125,9 +125,9 @@ export class SnapshotTraffic {
 
   /** A witness only needs to know where the log begins. */
   #sendMark(to: NodeId): void {
-    const start = this.#replica.raft.first - 1;
+    const start = this.#replica.core.first - 1;
     const mark = must(
-      this.#replica.raft.markAt(start),
+      this.#replica.core.markAt(start),
       () => `The log begins after ${start}, unnamed`,
     );
     const body = encodePiece({ mark, hash: NO_HASH, size: 0, offset: 0, bytes: NO_BYTES });
@@ -190,7 +190,7 @@ export class SnapshotTraffic {
 
   /** A snapshot the log still leads on from: one that is there, or a new one. */
   #provide(minimum: Index, done: (outcome: Provided) => void): void {
-    const least = Math.max(minimum, this.#replica.raft.first - 1);
+    const least = Math.max(minimum, this.#replica.core.first - 1);
     const newest = this.#store.newest(this.#group);
     const stored = newest !== null && newest.position.index >= least ? newest : undefined;
     if (stored !== undefined) {
@@ -206,9 +206,9 @@ export class SnapshotTraffic {
   #take(): void {
     const local = this.#store.begin(this.#group);
     // The log must not be cut past the copy before its index is known.
-    this.#replica.pin('snapshot', this.#replica.raft.first - 1);
+    this.#replica.pin('snapshot', this.#replica.core.first - 1);
     this.#machine.snapshot(local.path, (outcome) => {
-      const mark = outcome.ok ? this.#replica.raft.markAt(outcome.index) : null;
+      const mark = outcome.ok ? this.#replica.core.markAt(outcome.index) : null;
       if (mark === null) {
         this.#store.abandon(local);
         const reason = outcome.ok ? 'the log no longer knows its last entry' : outcome.reason;
@@ -238,7 +238,7 @@ export class SnapshotTraffic {
       logger: this.#logger,
       isWitness: this.#isWitness,
       port: {
-        commit: () => this.#replica.raft.commit,
+        commit: () => this.#replica.core.commit,
         repairing: () => this.#replica.damaged,
         applied: () => this.#replica.applied,
         tooOld: () => {

@@ -37,6 +37,10 @@ export class Transfers {
     const request = requestOf({ topic: TOPIC.transfer, fields, answer }, clock);
     const { to } = fields;
     const replica = this.#replica;
+    if (replica.isChain) {
+      answer('membership: A chain has no elections: set its order to change its head', NO_BYTES);
+      return;
+    }
     atLeader(replica, request, this.#ports, () => {
       const started = replica.transferLeadership(typeof to === 'string' ? to : null);
       if (!started.ok) {

@@ -26,8 +26,8 @@ export function clusterOf(find: () => Promise<Database>): Cluster {
 export function databasesOf(databases: NodeDatabases): Databases {
   return {
     list: () => databases.list(CLUSTER_MS),
-    create: async (name) => {
-      await databases.create(name, CLUSTER_MS);
+    create: async (name, settings) => {
+      await databases.create(name, CLUSTER_MS, settings);
     },
     configure: async (name, change) => {
       await databases.configure(name, change, CLUSTER_MS);

@@ -53,10 +53,16 @@ export class NodePort implements Port {
   }
 
   async execute(question: Question): Promise<Answer> {
-    const { timeoutMs, mayStayOpen } = question;
+    const { timeoutMs, mayStayOpen, acknowledge } = question;
     const { forward } = this.#options;
     const database = await this.#find();
-    const request = { ...transactionOf(question), work: workOf(question), timeoutMs, forward };
+    const request = {
+      ...transactionOf(question),
+      work: workOf(question),
+      timeoutMs,
+      forward,
+      acknowledge,
+    };
     // Nothing of a transaction has happened before its last request.
     const reply = mayStayOpen
       ? await database.execute(request)
@@ -143,6 +149,7 @@ export class NodePort implements Port {
       statementTimeoutMs: 0,
       freshnessMs: maxStalenessMs,
       isFreshnessStrict: false,
+      maxLag: question.maxLag,
       minIndex: atLeastIndex,
       ...(signal === null ? {} : { reader: { whenLeft: whenAborted(signal) } }),
     };

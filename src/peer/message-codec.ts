@@ -145,10 +145,18 @@ export function decodeMessage(
 }
 
 function encodeAppend(writer: ByteWriter, message: Append): number {
-  const { previous, entries } = message;
-  position(writer, previous);
+  position(writer, message.previous);
   number(writer, message.commit);
   echo(writer, message);
+  writeEntries(writer, message);
+  return 0;
+}
+
+/** Writes the entries that follow `previous`, without their indexes. */
+export function writeEntries(
+  writer: ByteWriter,
+  { previous, entries }: Pick<Append, 'previous' | 'entries'>,
+): void {
   number(writer, entries.length);
   let expected = previous.index;
   for (const { index, term, kind, data } of entries) {
@@ -158,7 +166,6 @@ function encodeAppend(writer: ByteWriter, message: Append): number {
     number(writer, term);
     writer.blob(data);
   }
-  return 0;
 }
 
 function readAppend(
@@ -167,6 +174,11 @@ function readAppend(
   const previous = readPosition(reader);
   const commit = reader.varint();
   const { readSequence, sentAtMs } = readEcho(reader);
+  return { previous, commit, readSequence, sentAtMs, entries: readEntries(reader, previous) };
+}
+
+/** Reads what `writeEntries` wrote. The caller checks the reader. */
+export function readEntries(reader: ByteReader, previous: Position): Entry[] {
   const count = reader.varint();
   const entries: Entry[] = [];
   // Before anything is made of the count: it is the sender's word, the bytes are there.
@@ -181,7 +193,7 @@ function readAppend(
     const term = reader.varint();
     entries.push({ index: previous.index + nth, term, kind, data: reader.blob() });
   }
-  return { previous, commit, readSequence, sentAtMs, entries };
+  return entries;
 }
 
 function encodeAppendReply(writer: ByteWriter, message: AppendReply): number {

@@ -21,7 +21,7 @@ export function takeEffects(state: State): Effects | null {
   const write = state.writes.take(state.log, hardState, state.commit);
   const outbox = state.outbox.take(state.writes.done);
   const apply = takeApply(state);
-  const leadership = takeLeadership(state);
+  const leadership = takeLeadership(state, leadershipOf(state));
   const config = takeConfig(state);
   const recovering = takeRecovering(state);
   const quiet = write === null && outbox === null && apply === null;
@@ -45,7 +45,7 @@ function drive(state: State, leader: Leader): void {
 }
 
 /** Committed and on our disk: the machine must not get ahead of the log that explains it. */
-function takeApply(state: State): Effects['apply'] {
+export function takeApply(state: Pick<State, 'commit' | 'writes' | 'applying'>): Effects['apply'] {
   const through = Math.min(state.commit, state.writes.durable);
   if (through <= state.applying) return null;
   const after = state.applying;
@@ -53,8 +53,11 @@ function takeApply(state: State): Effects['apply'] {
   return { after, through };
 }
 
-function takeLeadership(state: State): Leadership | null {
-  const next = leadershipOf(state);
+/** `next`, unless the driver knows it already. */
+export function takeLeadership(
+  state: { readonly told: { leadership: Leadership } },
+  next: Leadership,
+): Leadership | null {
   const { leadership: told } = state.told;
   if (next.term === told.term && next.role === told.role && next.leader === told.leader) {
     return null;
@@ -69,7 +72,11 @@ function takeConfig(state: State): Config | null {
   return state.config;
 }
 
-function takeRecovering(state: State): boolean | null {
+/** Whether the node is recovering, unless the driver knows it already. */
+export function takeRecovering(state: {
+  readonly recovering: boolean;
+  readonly told: { recovering: boolean };
+}): boolean | null {
   if (state.recovering === state.told.recovering) return null;
   state.told.recovering = state.recovering;
   return state.recovering;

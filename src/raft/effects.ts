@@ -30,9 +30,9 @@ export interface Write {
 }
 
 /** A message that promises something: it leaves when `ticket` is durable. */
-export interface Deferred {
+export interface Deferred<Sent = Message> {
   readonly ticket: number;
-  readonly message: Message;
+  readonly message: Sent;
 }
 
 /** The role of a node in a group. */
@@ -49,6 +49,8 @@ export interface Leadership {
 export interface ConfirmedRead {
   readonly context: number;
   readonly index: Index;
+  /** On a chain: `dirty` when the node had to ask the tail. */
+  readonly version?: 'clean' | 'dirty';
 }
 
 /** A follower needs entries the log no longer has: send it a machine state from `minimum` on. */
@@ -58,11 +60,11 @@ export interface SnapshotRequest {
 }
 
 /** What the core asks of its driver, in the order that is safe. Lists may be empty. */
-export interface Effects {
+export interface Effects<Sent = Message> {
   readonly write: Write | null;
   /** Need nothing durable: send before the write, beside the disk. */
-  readonly sendNow: readonly Message[];
-  readonly sendAfter: readonly Deferred[];
+  readonly sendNow: readonly Sent[];
+  readonly sendAfter: readonly Deferred<Sent>[];
   /** Committed and locally durable: apply (from, to], in order; null when nothing new. */
   readonly apply: { readonly after: Index; readonly through: Index } | null;
   readonly reads: readonly ConfirmedRead[];

@@ -11,14 +11,14 @@ export interface ReadAnswer {
 }
 
 /** The effects that are lists. */
-type Lists = {
+type Lists<Sent> = {
   -readonly [
     Name in keyof Effects as Effects[Name] extends readonly unknown[] ? Name : never
-  ]: Effects[Name] extends readonly (infer Effect)[] ? Effect[] : never;
+  ]: Effects<Sent>[Name] extends readonly (infer Effect)[] ? Effect[] : never;
 };
 
 /** All lists of `Effects`: a new one needs a line here and nothing else. */
-export function noEffects(): Lists {
+export function noEffects<Sent = Message>(): Lists<Sent> {
   return {
     sendNow: [],
     sendAfter: [],
@@ -30,17 +30,17 @@ export function noEffects(): Lists {
 }
 
 /** Effects collected since the last drain. */
-export class Outbox {
-  #lists: Lists = noEffects();
+export class Outbox<Sent = Message> {
+  #lists: Lists<Sent> = noEffects();
   #isEmpty = true;
   #readAnswers: ReadAnswer[] = [];
 
-  send(message: Message): void {
+  send(message: Sent): void {
     this.#filled.sendNow.push(message);
   }
 
   /** `ticket` may be done already; the drain sorts that out. */
-  sendAfter(ticket: number, message: Message): void {
+  sendAfter(ticket: number, message: Sent): void {
     this.#filled.sendAfter.push({ ticket, message });
   }
 
@@ -49,8 +49,10 @@ export class Outbox {
     this.#lists.sendAfter.length = 0;
   }
 
-  confirmRead(context: number, index: Index): void {
-    this.#filled.reads.push({ context, index });
+  confirmRead(context: number, index: Index, version?: 'clean' | 'dirty'): void {
+    this.#filled.reads.push(
+      version === undefined ? { context, index } : { context, index, version },
+    );
   }
 
   failReads(contexts: readonly number[]): void {
@@ -76,7 +78,7 @@ export class Outbox {
   }
 
   /** Hands everything over; null when there is nothing. */
-  take(done: number): Lists | null {
+  take(done: number): Lists<Sent> | null {
     if (this.#isEmpty) return null;
     const lists = this.#lists;
     this.#lists = noEffects();
@@ -90,7 +92,7 @@ export class Outbox {
   }
 
   /** The lists, for something to be added. */
-  get #filled(): Lists {
+  get #filled(): Lists<Sent> {
     this.#isEmpty = false;
     return this.#lists;
   }

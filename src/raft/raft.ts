@@ -42,6 +42,7 @@ import type { TransferOutcome } from './transfer.ts';
  * newer one; `tick` is called when `deadline` says so. Messages may be lost, doubled and reordered.
  */
 export class Raft {
+  readonly protocol = 'raft';
   readonly #state: State;
 
   constructor(options: RaftOptions, restored: Restored, random: Random, now: number) {

@@ -38,12 +38,20 @@ function hasCounts(message: Exclude<Message, Append>): boolean {
   }
 }
 
-/** Entries must follow `previous` one by one, in terms that do not decrease up to the leader's. */
 function impossibleAppend(message: Append): string | null {
-  const { previous, entries, term } = message;
+  const { previous } = message;
   if (!isPosition(previous) || !isCount(message.commit) || !isEcho(message)) {
     return 'An append with an impossible number';
   }
+  return impossibleEntries(message);
+}
+
+/** Entries must follow `previous` one by one, in terms that do not decrease up to the leader's. */
+export function impossibleEntries({
+  previous,
+  entries,
+  term,
+}: Pick<Append, 'previous' | 'entries' | 'term'>): string | null {
   let { index: lastIndex, term: lastTerm } = previous;
   for (const entry of entries) {
     if (entry.index !== lastIndex + 1 || !(entry.term >= lastTerm)) {

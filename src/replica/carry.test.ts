@@ -33,7 +33,7 @@ function recorded() {
   const carry = new Carry({
     group: 1,
     send: (message) => {
-      events.push(`send ${message.kind} ${message.term}`);
+      events.push(`send ${message.kind} ${'term' in message ? message.term : 0}`);
     },
     append: (_group, { ticket }, done) => {
       events.push(`append ${ticket}`);

@@ -1,12 +1,12 @@
 import type { GroupId } from '../base/ids.ts';
 import type { Deferred, Effects, Write } from '../raft/effects.ts';
-import type { Message } from '../raft/message.ts';
+import type { CoreMessage } from './core.ts';
 
 /** Where effects go. */
 export interface CarryPort {
   readonly group: GroupId;
   /** Queues a message for the network; it may be lost. */
-  send(message: Message): void;
+  send(message: CoreMessage): void;
   /** Queues a write; `done` is called once it is durable, in order, possibly within `flush`. */
   append(group: GroupId, write: Write, done: () => void): void;
   /** Everything up to `ticket` is durable. */
@@ -24,7 +24,7 @@ export interface CarryPort {
  */
 export class Carry {
   readonly #port: CarryPort;
-  #held: Deferred[] = [];
+  #held: Deferred<CoreMessage>[] = [];
   #doneTicket = 0;
 
   constructor(port: CarryPort) {
@@ -36,7 +36,7 @@ export class Carry {
     return this.#held.length;
   }
 
-  carry(effects: Effects): void {
+  carry(effects: Effects<CoreMessage>): void {
     for (const message of effects.sendNow) this.#port.send(message);
     const { write } = effects;
     if (write !== null) {
@@ -54,7 +54,7 @@ export class Carry {
     this.#doneTicket = ticket;
     this.#port.durable(ticket);
     if (this.#held.length === 0) return;
-    const waiting: Deferred[] = [];
+    const waiting: Deferred<CoreMessage>[] = [];
     for (const deferred of this.#held) {
       if (deferred.ticket <= ticket) this.#port.send(deferred.message);
       else waiting.push(deferred);

@@ -45,7 +45,7 @@ class Fixture {
 
   constructor(trailingBytes = 0) {
     this.compaction = new Compaction({
-      raft: this.raft,
+      core: this.raft,
       machine: this.machine,
       clock: this.clock,
       measures: new Measures(),

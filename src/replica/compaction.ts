@@ -2,7 +2,7 @@ import type { Clock } from '../base/clock.ts';
 import { lastWhere } from '../base/search.ts';
 import type { Write } from '../raft/effects.ts';
 import type { Index } from '../raft/entry.ts';
-import type { Raft } from '../raft/raft.ts';
+import type { Core } from './core.ts';
 import type { Machine } from './machine.ts';
 import type { Measures } from './measures.ts';
 
@@ -19,7 +19,7 @@ export const PERSIST_DEFAULT: PersistOptions = { intervalMs: 60_000, entries: 1 
 
 /** What compaction works on, and when. */
 export interface CompactionOptions {
-  readonly raft: Raft;
+  readonly core: Core;
   readonly machine: Machine;
   readonly clock: Clock;
   readonly measures: Measures;
@@ -54,8 +54,8 @@ export class Compaction {
 
   /** Bytes the log holds in memory. */
   get logBytes(): number {
-    const { raft } = this.#options;
-    return raft.logBytes(raft.first - 1);
+    const { core } = this.#options;
+    return core.logBytes(core.first - 1);
   }
 
   /** Keeps entries after `index` while `key` (a transfer to a follower) needs them. */
@@ -89,7 +89,7 @@ export class Compaction {
 
   /** Makes the state durable and shortens the log; false when nothing could be forgotten. */
   compact(trailingBytes: number, done: (compacted: boolean) => void): void {
-    const { clock, machine, raft, compactBytes, schedule, measures } = this.#options;
+    const { clock, machine, core, compactBytes, schedule, measures } = this.#options;
     if (this.#persisting || this.paused) {
       clock.defer(() => {
         done(false);
@@ -107,10 +107,10 @@ export class Compaction {
       this.#persisted = durable;
       this.#persistAt = clock.now() + this.#options.persist.intervalMs;
       const point = this.#point(durable, trailingBytes);
-      const compacted = point >= raft.first;
+      const compacted = point >= core.first;
       if (compacted) {
         measures.compactions++;
-        raft.compact(point);
+        core.compact(point);
         schedule();
       }
       // What is pinned must not cause one checkpoint after the other.
@@ -125,12 +125,12 @@ export class Compaction {
    * are a little behind.
    */
   #point(durable: Index, trailingBytes: number): Index {
-    const { raft, applied } = this.#options;
+    const { core, applied } = this.#options;
     // After a start with a shortened log the machine may be ahead of what the core knows.
-    const highest = Math.min(durable, applied(), raft.status().applied, ...this.#pins.values());
-    const low = raft.first - 1;
-    return lastWhere(low, Math.max(low, Math.min(highest, raft.last)), (index) => {
-      return raft.logBytes(index) >= trailingBytes;
+    const highest = Math.min(durable, applied(), core.status().applied, ...this.#pins.values());
+    const low = core.first - 1;
+    return lastWhere(low, Math.max(low, Math.min(highest, core.last)), (index) => {
+      return core.logBytes(index) >= trailingBytes;
     });
   }
 }

@@ -2,7 +2,7 @@ import { assert } from '../base/assert.ts';
 import { NO_BYTES } from '../base/bytes.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Histogram } from '../base/histogram.ts';
-import type { Raft } from '../raft/raft.ts';
+import type { Core } from './core.ts';
 import type { Finished, Machine } from './machine.ts';
 import type { RefusalReason } from './outcome.ts';
 import type { Executed, Pending, Proposals, Transaction } from './proposals.ts';
@@ -31,7 +31,7 @@ interface Appending {
  */
 export class Execution {
   readonly #machine: Machine;
-  readonly #raft: Raft;
+  readonly #core: Core;
   readonly #proposals: Proposals;
   readonly #clock: Clock;
   readonly #schedule: () => void;
@@ -53,7 +53,7 @@ export class Execution {
 
   constructor(options: {
     readonly machine: Machine;
-    readonly raft: Raft;
+    readonly core: Core;
     readonly proposals: Proposals;
     readonly clock: Clock;
     readonly schedule: () => void;
@@ -61,7 +61,7 @@ export class Execution {
     readonly writes: Histogram;
   }) {
     this.#machine = options.machine;
-    this.#raft = options.raft;
+    this.#core = options.core;
     this.#proposals = options.proposals;
     this.#clock = options.clock;
     this.#schedule = options.schedule;
@@ -135,7 +135,7 @@ export class Execution {
     if (this.#resting) return;
     if (this.#finished !== null) this.#append(this.#finished);
     if (this.#proposals.waiting === 0) return;
-    const reason = this.#raft.refusal ?? (this.refuses ? 'disk-full' : null);
+    const reason = this.#core.refusal ?? (this.refuses ? 'disk-full' : null);
     if (reason !== 'overloaded') this.#isFilled = false;
     if (this.#isFilled) return;
     if (reason !== null) this.#refuse(this.#proposals.take(), reason);
@@ -163,7 +163,7 @@ export class Execution {
   }
 
   #refuse(pending: readonly Pick<Pending, 'done'>[], reason: RefusalReason): void {
-    const { leader } = this.#raft;
+    const { leader } = this.#core;
     for (const { done } of pending) done({ kind: 'refused', reason, leader });
   }
 
@@ -175,9 +175,9 @@ export class Execution {
     while (at < pending.length && this.#long === null) {
       const command = pending[at++];
       if (command === undefined) break;
-      const { run, deadline, done } = command;
+      const { run, deadline, done, isEarly } = command;
       const result = run === null ? NO_BYTES : run();
-      const reason = this.#ready ? this.#raft.refusal : 'stopping';
+      const reason = this.#ready ? this.#core.refusal : 'stopping';
       if (reason !== null) {
         // The machine failed under the command: nothing of this turn is in the log, nor will it be.
         this.#refuse(pending, reason);
@@ -186,7 +186,7 @@ export class Execution {
       if (result === null) {
         this.#long = command;
         this.#longSince = now;
-      } else executed.push({ result, deadline, done });
+      } else executed.push({ result, deadline, done, isEarly });
       if (run === null) continue;
       const since = now;
       now = this.#clock.now();
@@ -234,7 +234,7 @@ export class Execution {
   #append(finished: Appending): void {
     const until = this.#clock.now() + TURN_MS;
     this.#isFilled = finished.next !== null;
-    while (finished.next !== null && this.#raft.refusal === null) {
+    while (finished.next !== null && this.#core.refusal === null) {
       const entry = finished.next;
       finished.next = nextOf(finished.entries);
       this.#add(entry, []);
@@ -244,7 +244,7 @@ export class Execution {
     }
     if (finished.next !== null) {
       // Without room in the log there is nothing to do before the next commit, which brings a turn.
-      if (this.#raft.refusal === null) this.#rest();
+      if (this.#core.refusal === null) this.#rest();
       return;
     }
     this.#finished = null;
@@ -264,17 +264,17 @@ export class Execution {
     if (transaction !== undefined) transaction.state = state;
     if (state === 'open') this.#open = transaction ?? null;
     // It stands on all that is in the log, and is true once that is committed.
-    const { currentTerm, last: index } = this.#raft;
+    const { currentTerm, last: index } = this.#core;
     if (index <= this.#machine.applied) {
       done({ kind: 'applied', index, result });
       return;
     }
     const deadline = Math.max(long.deadline, this.#clock.now() + COMMIT_MS);
-    this.#proposals.join({ result, deadline, done }, index, currentTerm);
+    this.#proposals.join({ result, deadline, done, isEarly: long.isEarly }, index, currentTerm);
   }
 
   #add(data: Uint8Array, executed: readonly Executed[]): void {
-    const accepted = this.#raft.propose([data]);
+    const accepted = this.#core.propose([data]);
     assert(accepted.ok, () => 'The log refused an entry that it had room for');
     if (executed.length > 0) this.#proposals.accepted(executed, accepted.first, accepted.term);
     // If this fails, the replica is closed, and has to know who waits.

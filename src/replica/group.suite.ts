@@ -143,7 +143,7 @@ export class TestNode {
     );
     this.replica = new Replica({
       group: 1,
-      raft,
+      core: raft,
       machine: this.machine,
       clock,
       measures: new Measures(),
@@ -194,7 +194,7 @@ export class TestNode {
   #port(group: TestGroup): ReplicaPort {
     return {
       send: (message) => {
-        group.deliver(message);
+        if ('term' in message) group.deliver(message);
       },
       append: (_group: number, _write: Write, done) => {
         this.#clock.defer(done);

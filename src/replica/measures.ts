@@ -10,6 +10,10 @@ export class Measures {
   readonly writes: Histogram = new Histogram();
   /** From the place of an entry in the leader's log until it is committed and applied there. */
   readonly commits: Histogram = new Histogram();
+  /** Reads of chains that needed no other node, and those that waited for the tail. */
+  readonly chainReads: Record<'clean' | 'dirty', number> = { clean: 0, dirty: 0 };
+  /** Messages that asked a tail for the committed version. */
+  versionQueries = 0;
   /** Times that a state was made durable, and that the log became shorter by that. */
   checkpoints = 0;
   compactions = 0;

@@ -3,7 +3,7 @@ import type { Index } from '../raft/entry.ts';
 
 /** What became of something that was proposed. */
 export type ProposalOutcome =
-  /** Committed and applied here. */
+  /** Committed and applied here; with `isEarly`, maybe only stored here. */
   | { readonly kind: 'applied'; readonly index: Index; readonly result: Uint8Array }
   /** Nothing was done. `leader` is who to ask instead, when known. */
   | { readonly kind: 'refused'; readonly reason: RefusalReason; readonly leader: NodeId | null }
@@ -22,6 +22,8 @@ export type RefusalReason =
   /** Another write went on for so long that this one was not begun in time. */
   | 'busy'
   | 'removed'
+  /** The chain has fewer members than its minimum. */
+  | 'short-chain'
   | 'stopping'
   | 'disk-full'
   | 'pending'
@@ -34,4 +36,6 @@ export type ReadOutcome =
   | { readonly kind: 'ready'; readonly index: Index }
   /** No leader confirmed it in time. */
   | { readonly kind: 'timeout' }
+  /** This node is no member of the chain: another node has to answer. */
+  | { readonly kind: 'outside' }
   | { readonly kind: 'stopping' };

@@ -20,13 +20,15 @@ export interface Pending {
   readonly run: (() => Uint8Array | null) | null;
   /** What it may leave open, or goes on with; missing: it is complete by itself. */
   readonly transaction?: Transaction;
+  /** On a chain: answer once the entry is on the head's disk. It may be lost after that. */
+  readonly isEarly?: boolean | undefined;
   /** Monotonic milliseconds after which the outcome is reported as unknown. */
   readonly deadline: number;
   readonly done: (outcome: ProposalOutcome) => void;
 }
 
 /** A command that was executed; its result is true once its entry is committed. */
-export interface Executed extends Pick<Pending, 'deadline' | 'done'> {
+export interface Executed extends Pick<Pending, 'deadline' | 'done' | 'isEarly'> {
   readonly result: Uint8Array;
 }
 
@@ -126,6 +128,15 @@ export class Proposals {
     }
   }
 
+  /** The head of the epoch `term` has its entries up to `durable` on its disk. */
+  stored(durable: Index, term: Term): void {
+    for (const [index, waiters] of this.#waiters) {
+      if (index > durable || waiters.term !== term) continue;
+      const early = this.#remove(index, ({ isEarly }) => isEarly === true);
+      for (const { result, done } of early) done({ kind: 'applied', index, result });
+    }
+  }
+
   /** The state jumped to `index` by a snapshot: what happened on the way is not known here. */
   skipped(index: Index): void {
     for (const waiting of this.#waiters.keys()) {
@@ -169,13 +180,17 @@ export class Proposals {
   }
 
   #unknown(index: Index, picks: (executed: Executed) => boolean, reason: string): void {
+    for (const { done } of this.#remove(index, picks)) done({ kind: 'unknown', reason });
+  }
+
+  #remove(index: Index, picks: (executed: Executed) => boolean): readonly Executed[] {
     const waiters = this.#waiters.get(index);
-    if (waiters === undefined) return;
+    if (waiters === undefined) return [];
     const picked = waiters.executed.filter(picks);
-    if (picked.length === 0) return;
+    if (picked.length === 0) return [];
     waiters.executed = waiters.executed.filter((executed) => !picked.includes(executed));
     if (waiters.executed.length === 0) this.#waiters.delete(index);
     this.#owed -= picked.length;
-    for (const { done } of picked) done({ kind: 'unknown', reason });
+    return picked;
   }
 }

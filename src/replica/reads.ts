@@ -74,13 +74,14 @@ export class Reads {
     return context;
   }
 
-  /** The core told an index for a context; `applied` is what the machine has. */
-  confirmed(read: ConfirmedRead, applied: Index): void {
+  /** The core gave a context its index; `applied` is the machine's. Returns the count of reads. */
+  confirmed(read: ConfirmedRead, applied: Index): number {
     const batch = this.#asked.get(read.context);
-    if (batch === undefined) return;
+    if (batch === undefined) return 0;
     this.#asked.delete(read.context);
     if (read.index <= applied) serve(batch.waiters, read.index);
     else this.#confirmed.push({ waiters: batch.waiters, index: read.index });
+    return batch.waiters.length;
   }
 
   /** The core will not answer this context: its reads ask again at the next turn. */
@@ -133,14 +134,15 @@ export class Reads {
     return this.#fresh.length > 0;
   }
 
-  close(): void {
+  /** Ends every wait. */
+  close(kind: 'stopping' | 'outside' = 'stopping'): void {
     const all = [...this.#fresh];
     for (const { waiters } of this.#asked.values()) all.push(...waiters);
     for (const { waiters } of this.#confirmed) all.push(...waiters);
     this.#fresh = [];
     this.#asked.clear();
     this.#confirmed = [];
-    for (const { done } of all) done({ kind: 'stopping' });
+    for (const { done } of all) done({ kind });
   }
 }
 

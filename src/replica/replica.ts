@@ -1,16 +1,18 @@
+import { assert } from '../base/assert.ts';
 import { NO_BYTES } from '../base/bytes.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { GroupId, NodeId } from '../base/ids.ts';
 import type { ConfigChange } from '../raft/config.ts';
 import type { Effects, Leadership, SnapshotMark, Write } from '../raft/effects.ts';
 import type { Entry, Index } from '../raft/entry.ts';
-import type { Message } from '../raft/message.ts';
 import type { Raft, TransferOutcome } from '../raft/raft.ts';
 import { AppliedWaits } from './applied-waits.ts';
 import { Applier } from './applier.ts';
 import { Carry } from './carry.ts';
 import { Compaction } from './compaction.ts';
+import { type Core, type CoreMessage, deliver } from './core.ts';
 import { Execution } from './execution.ts';
+import { LeaderChanges } from './leader-changes.ts';
 import type { ReplicaOptions, ReplicaPort } from './options.ts';
 import type { ProposalOutcome, ReadOutcome } from './outcome.ts';
 import { type Pending, Proposals } from './proposals.ts';
@@ -27,7 +29,7 @@ const SWEEP_MS = 100;
  */
 export class Replica {
   readonly group: GroupId;
-  readonly raft: Raft;
+  readonly core: Core;
   readonly #options: ReplicaOptions;
   readonly #port: ReplicaPort;
   readonly #carry: Carry;
@@ -37,67 +39,47 @@ export class Replica {
   readonly #proposals: Proposals;
   readonly #reads: Reads;
   readonly #appliedWaits = new AppliedWaits();
-  readonly #leaderWaits = new Set<() => void>();
+  readonly #leaderChanges: LeaderChanges;
   #leadership: Leadership;
   #sweepAt = 0;
-  #elections = 0;
-  #leaderChanges = 0;
-  /** Of the newest leader that was known. */
-  #ledTerm: number;
   /** The state is damaged: nothing is applied or read here until it is replaced. */
   #damaged = false;
   #installed: { ticket: number | null; readonly done: (accepted: boolean) => void } | null = null;
   #closed = false;
 
   constructor(options: ReplicaOptions) {
-    const { raft, machine, clock, port, measures } = options;
+    const { core, machine, clock, port, measures } = options;
     this.group = options.group;
-    this.raft = raft;
+    this.core = core;
     this.#options = options;
     this.#port = port;
     this.#proposals = new Proposals({ clock, commits: measures.commits });
     this.#reads = new Reads({ retryMs: options.electionTimeoutMs / 2 });
-    machine.onFatal = (error) => {
-      port.fatal(error);
-    };
-    machine.onDamaged = () => {
-      this.#onDamaged();
-    };
+    machine.onFatal = (error) => port.fatal(error);
+    machine.onDamaged = () => this.#onDamaged();
     this.#carry = new Carry({
       group: options.group,
-      send: (message) => {
-        port.send(message);
-      },
-      append: (group, write, done) => {
-        port.append(group, write, done);
-      },
-      durable: (ticket) => {
-        this.#onDurable(ticket);
-      },
+      send: (message) => port.send(message),
+      append: (group, write, done) => port.append(group, write, done),
+      durable: (ticket) => this.#onDurable(ticket),
     });
     this.#applier = new Applier({
       machine,
       clock,
       port: {
-        entries: (after, through) => raft.entries(after, through),
-        last: () => raft.last,
-        onApplied: (entries, through) => {
-          this.#onApplied(entries, through);
-        },
-        onDamaged: () => {
-          this.#onDamaged();
-        },
+        entries: (after, through) => core.entries(after, through),
+        last: () => core.last,
+        onApplied: (entries, through) => this.#onApplied(entries, through),
+        onDamaged: () => this.#onDamaged(),
       },
     });
-    const { currentTerm: term, role, leader } = raft;
+    const { currentTerm: term, role, leader } = core;
     this.#leadership = { term, role, leader };
-    this.#ledTerm = term;
-    const schedule = (): void => {
-      port.schedule();
-    };
+    this.#leaderChanges = new LeaderChanges(clock, term);
+    const schedule = (): void => port.schedule();
     this.#execution = new Execution({
       machine,
-      raft,
+      core,
       proposals: this.#proposals,
       clock,
       schedule,
@@ -105,6 +87,29 @@ export class Replica {
     });
     this.#compaction = new Compaction({ ...options, applied: () => this.applied, schedule });
     this.#rate();
+  }
+
+  /** The core, for code that runs only for groups of Raft. */
+  get raft(): Raft {
+    assert(this.core.protocol === 'raft', () => `Group ${this.group} is a chain`);
+    return this.core;
+  }
+
+  get isChain(): boolean {
+    return this.core.protocol === 'chain';
+  }
+
+  /** Whether the group is a chain that has other members than this node. */
+  get isOutside(): boolean {
+    return this.core.protocol === 'chain' && this.core.isOutside;
+  }
+
+  /** Whether this node is known to lack at most `versions` committed entries. Only chains know. */
+  isWithin(versions: number): boolean {
+    const { core } = this;
+    if (core.protocol !== 'chain') return false;
+    this.#port.needLease?.();
+    return core.isReadable(this.#options.clock.now()) && core.last - this.applied <= versions;
   }
 
   /** Index of the last entry in the machine. */
@@ -127,12 +132,12 @@ export class Replica {
 
   /** How often this node has stood for election. */
   get elections(): number {
-    return this.#elections;
+    return this.#leaderChanges.elections;
   }
 
   /** How often somebody began to lead. */
   get leaderChanges(): number {
-    return this.#leaderChanges;
+    return this.#leaderChanges.count;
   }
 
   /** Bytes of entries the log holds. */
@@ -152,7 +157,7 @@ export class Replica {
 
   /** Requests that wait for a leader, for its answer, or for an entry. */
   get waiting(): number {
-    return this.#leaderWaits.size + this.#appliedWaits.size + this.#reads.outstanding;
+    return this.#leaderChanges.waiting + this.#appliedWaits.size + this.#reads.outstanding;
   }
 
   /**
@@ -167,7 +172,7 @@ export class Replica {
   /** Nothing is under way here, and everything that was is durable. */
   get isIdle(): boolean {
     const isUsed = this.outstanding + this.waiting > 0 || !this.#execution.isIdle;
-    return !isUsed && !this.#damaged && this.#installed === null && this.raft.isSettled;
+    return !isUsed && !this.#damaged && this.#installed === null && this.core.isSettled;
   }
 
   /** Has a command executed; `done` is called exactly once, never before this returns. */
@@ -200,8 +205,7 @@ export class Replica {
 
   /** Calls `done` once, when another node leads or this one is ready. Gives what ends the wait. */
   whenLedAnew(done: () => void): () => void {
-    this.#leaderWaits.add(done);
-    return () => void this.#leaderWaits.delete(done);
+    return this.#leaderChanges.wait(done);
   }
 
   /** Asks for a change of membership; the outcome is that of its entry. */
@@ -230,7 +234,8 @@ export class Replica {
 
   /** Hands leadership to `to`, or to the best follower; the outcome says whether that began. */
   transferLeadership(to: NodeId | null): TransferOutcome {
-    const outcome = this.raft.transferLeadership(to);
+    if (this.core.protocol === 'chain') return { ok: false, reason: 'no-target' };
+    const outcome = this.core.transferLeadership(to);
     if (outcome.ok) this.#port.schedule();
     return outcome;
   }
@@ -242,9 +247,9 @@ export class Replica {
   }
 
   /** A message of another member's core. */
-  onMessage(message: Message): void {
+  onMessage(message: CoreMessage): void {
     if (this.#closed) return;
-    this.raft.step(message, this.#options.clock.now());
+    deliver(this.core, message, this.#options.clock.now());
     this.#port.schedule();
   }
 
@@ -261,7 +266,7 @@ export class Replica {
   /** Time passed. */
   tick(now: number): void {
     if (this.#closed) return;
-    this.raft.tick(now);
+    this.core.tick(now);
     if (now >= this.#sweepAt) {
       this.#sweepAt = now + SWEEP_MS;
       this.#proposals.expire(now);
@@ -273,7 +278,7 @@ export class Replica {
   /** When `tick` has something to do. */
   deadline(): number {
     const sweepAt = this.outstanding > 0 ? this.#sweepAt : Infinity;
-    return Math.min(this.raft.deadline(), sweepAt, this.#compaction.deadline);
+    return Math.min(this.core.deadline(), sweepAt, this.#compaction.deadline);
   }
 
   /** One turn: executes what gathered, feeds the core and carries out what it asks. */
@@ -281,9 +286,15 @@ export class Replica {
     if (this.#closed) return;
     this.#rate();
     this.#execution.turn();
-    const context = this.#reads.take(this.#options.clock.now());
-    if (context !== null) this.raft.readIndex(context);
-    const effects = this.raft.takeEffects();
+    if (this.isOutside) this.#reads.close('outside');
+    const now = this.#options.clock.now();
+    if (this.isChain) this.core.tick(now);
+    const context = this.#reads.take(now);
+    if (context !== null) {
+      this.#port.needLease?.();
+      this.core.readIndex(context);
+    }
+    const effects = this.core.takeEffects();
     if (effects === null) return;
     // Entering the recovering mode is written down before the write beside it.
     if (effects.recovering !== null) this.#port.onRecovering(effects.recovering);
@@ -302,7 +313,7 @@ export class Replica {
 
   /** A transfer of a copy to `peer` ended. */
   snapshotStatus(peer: string, ok: boolean): void {
-    this.raft.snapshotStatus(peer, ok);
+    this.core.snapshotStatus(peer, ok);
     this.#port.schedule();
   }
 
@@ -312,7 +323,7 @@ export class Replica {
    * With false the copy is not needed for the log and nothing changed.
    */
   install(mark: SnapshotMark, done: (accepted: boolean) => void): void {
-    if (!this.raft.snapshotReceived(mark)) {
+    if (!this.core.snapshotReceived(mark)) {
       done(false);
       return;
     }
@@ -330,7 +341,7 @@ export class Replica {
   release(): void {
     if (this.#damaged) return;
     const { applied } = this.#options.machine;
-    if (applied < this.raft.first - 1) {
+    if (applied < this.core.first - 1) {
       const text = 'its database is damaged, and no other node has it: load a backup';
       this.#port.fatal(new QuorliteError('corrupt', `Cannot open group ${this.group}: ${text}`));
       return;
@@ -352,7 +363,7 @@ export class Replica {
       this.#compaction.paused = false;
       this.#rate();
       this.#proposals.skipped(applied);
-      this.raft.applied(applied);
+      this.core.applied(applied);
       this.#applier.resume(applied);
       this.#wakeApplied();
       done(applied);
@@ -380,9 +391,7 @@ export class Replica {
   #wake(): void {
     if (!this.#closed) this.#port.schedule();
     else {
-      this.#options.clock.defer(() => {
-        this.#endWaits();
-      });
+      this.#options.clock.defer(() => this.#endWaits());
     }
   }
 
@@ -395,7 +404,7 @@ export class Replica {
   #onDamaged(): void {
     if (this.#damaged || this.#closed) return;
     // Nobody else has a copy: statements that need the damaged page fail, all others go on.
-    if (this.raft.config.members.length === 1) return;
+    if (this.core.config.members.length === 1) return;
     this.#damaged = true;
     this.#applier.pause();
     this.#compaction.paused = true;
@@ -406,8 +415,8 @@ export class Replica {
 
   /** Tells the core how well this node can lead. */
   #rate(): void {
-    if (this.#isUnfit) this.raft.setFitness('unfit');
-    else this.raft.setFitness(this.#execution.lacksSpace ? 'limited' : 'fit');
+    if (this.#isUnfit) this.core.setFitness('unfit');
+    else this.core.setFitness(this.#execution.lacksSpace ? 'limited' : 'fit');
   }
 
   /** There is no state here to execute commands on. */
@@ -415,11 +424,14 @@ export class Replica {
     return this.#damaged || this.isWitness;
   }
 
-  #interpret(effects: Effects): void {
+  #interpret(effects: Effects<CoreMessage>): void {
     if (effects.write !== null) this.#onWrite(effects.write);
     if (effects.leadership !== null) this.#onLeadership(effects.leadership);
     if (effects.config !== null) this.#port.onConfig(effects.config);
-    for (const read of effects.reads) this.#reads.confirmed(read, this.#readable);
+    for (const read of effects.reads) {
+      const count = this.#reads.confirmed(read, this.#readable);
+      if (read.version !== undefined) this.#options.measures.chainReads[read.version] += count;
+    }
     for (const context of effects.failedReads) this.#reads.failed(context);
     for (const request of effects.snapshots) this.#port.onSnapshotNeeded(request);
     for (const { from, reason } of effects.protocolErrors) this.#port.onProtocolError(from, reason);
@@ -427,7 +439,9 @@ export class Replica {
   }
 
   #onDurable(ticket: number): void {
-    this.raft.ioDone(ticket);
+    const { core } = this;
+    core.ioDone(ticket);
+    if (core.protocol === 'chain') this.#proposals.stored(core.durable, core.currentTerm);
     this.#port.schedule();
     const installed = this.#installed;
     if (installed === null || installed.ticket === null || installed.ticket > ticket) return;
@@ -445,7 +459,7 @@ export class Replica {
   #onLeadership(leadership: Leadership): void {
     const before = this.#leadership;
     this.#leadership = leadership;
-    this.#countElection(before, leadership);
+    this.#leaderChanges.note(before, leadership);
     const isOver = before.role === 'leader' && leadership.role !== 'leader';
     if (isOver || leadership.term !== before.term) this.#execution.end();
     if (isOver) {
@@ -456,36 +470,18 @@ export class Replica {
       if (this.#reads.askAgain()) this.#port.schedule();
     }
     this.#port.onLeadership(leadership);
-    if (leadership.leader !== null) this.#wakeLed();
-  }
-
-  #countElection(before: Leadership, { term, role, leader }: Leadership): void {
-    const stands = role === 'candidate' || role === 'leader';
-    if (stands && term > before.term) this.#elections++;
-    // A term has one leader.
-    if (leader === null || term <= this.#ledTerm) return;
-    this.#ledTerm = term;
-    this.#leaderChanges++;
+    if (leadership.leader !== null) this.#leaderChanges.wake();
   }
 
   #onApplied(entries: readonly Entry[], through: Index): void {
-    this.raft.applied(through);
+    this.core.applied(through);
     const isReady = this.isLeader && entries.at(-1)?.term === this.#leadership.term;
     if (isReady && !this.isReady && !this.#isUnfit) {
       this.#execution.begin();
-      this.#wakeLed();
+      this.#leaderChanges.wake();
     }
     for (const entry of entries) this.#proposals.applied(entry);
     this.#wakeApplied();
-  }
-
-  #wakeLed(): void {
-    for (const done of this.#leaderWaits) {
-      this.#options.clock.defer(() => {
-        // Not when the wait ended meanwhile: a write that is tried again twice happens twice.
-        if (this.#leaderWaits.delete(done)) done();
-      });
-    }
   }
 
   #wakeApplied(): void {

@@ -31,4 +31,11 @@ export const TOPIC = {
   hold: 23,
   /** Call: the rows that entries after an index have changed. */
   changes: 24,
+  /** Call: close a database that another one replaces, or open it again. */
+  close: 25,
+  /** Note: a message of a chain. Each `forward` uses the second topic, and so the bulk channel. */
+  chain: 30,
+  chainEntries: 32_798,
+  /** Note: the state of a node's chains, for the coordinator. */
+  chainReports: 31,
 } as const;

@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import type { Databases } from '../../api/databases.ts';
 import { addCommand, addGroup, type CommandSpec } from '../command.ts';
 import { type ClusterOptions, clusterOptions, dropOptions, setOptions } from '../options.ts';
+import { type ProtocolOptions, protocolOptions, protocolSettings } from './protocol-options.ts';
 
 const COMMON = {
   notes: 'Every cluster has the database main, which can be neither renamed nor dropped.\n',
@@ -18,12 +19,6 @@ const COMMANDS: readonly CommandSpec<ClusterOptions>[] = [
     summary: 'Print the names of all databases.',
     argument: null,
     run: async (options) => (await import('./databases.ts')).list(options),
-  },
-  {
-    ...COMMON,
-    name: 'create',
-    summary: 'Make an empty database.',
-    run: change((databases, name) => databases.create(name)),
   },
   {
     ...COMMON,
@@ -45,6 +40,21 @@ const COMMANDS: readonly CommandSpec<ClusterOptions>[] = [
 export function addDatabaseCommands(program: Command, onExit: (code: number) => void): void {
   const summary = 'List, make, change and drop the databases of a cluster.';
   const database = addGroup(program, 'database', summary);
+  addCommand<ClusterOptions & ProtocolOptions>(
+    database,
+    {
+      ...COMMON,
+      name: 'create',
+      summary: 'Make an empty database.',
+      options: { ...clusterOptions, ...protocolOptions },
+      run: (options, ...names) =>
+        change((databases, name) => databases.create(name, protocolSettings(options)))(
+          options,
+          ...names,
+        ),
+    },
+    onExit,
+  );
   for (const command of COMMANDS) addCommand(database, command, onExit);
   addCommand(
     database,

@@ -4,6 +4,7 @@ import { confirm } from '../confirm.ts';
 import { connectTo } from '../connect.ts';
 import type { ClusterOptions, DropOptions, SetOptions } from '../options.ts';
 import { durationText, sizeText } from '../options/value.ts';
+import { protocolSettings } from './protocol-options.ts';
 
 /** Does something with the databases of a cluster: resolves with 0 when it is done. */
 export async function withDatabases(
@@ -32,6 +33,7 @@ export function set(given: SetOptions, name: string): Promise<number> {
     changes: given.changes === null ? null : given.changes === 'on',
     changesMaxBytes: given.changesSize,
     changesMaxAgeMs: given.changesAge,
+    ...protocolSettings(given),
   };
   const changes = Object.entries(change).filter(([, value]) => value !== null);
   return withDatabases(given, async (databases) => {
@@ -39,7 +41,7 @@ export function set(given: SetOptions, name: string): Promise<number> {
     const found = (await databases.list()).find((database) => database.name === name);
     if (found === undefined)
       throw new QuorliteError('unknown-database', `there is no database "${name}"`);
-    const { settings } = found;
+    const { settings, chain } = found;
     const lines = [
       ['max-size', sizeText(settings.maxBytes)],
       ['statement-timeout', durationText(settings.statementTimeoutMs)],
@@ -48,6 +50,8 @@ export function set(given: SetOptions, name: string): Promise<number> {
       ['changes', settings.changes ? 'on' : 'off'],
       ['changes-size', sizeText(settings.changesMaxBytes)],
       ['changes-age', durationText(settings.changesMaxAgeMs)],
+      ['protocol', settings.protocol],
+      ...Object.entries(chain ?? {}).map(([key, value]) => [`chain-${key}`, String(value)]),
     ];
     for (const [option, value] of lines) process.stdout.write(`${option} = ${value}\n`);
   });

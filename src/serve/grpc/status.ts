@@ -24,6 +24,7 @@ const STATUS: Readonly<Record<ErrorCode, status>> = {
   'not-member': status.UNAVAILABLE,
   diverged: status.UNAVAILABLE,
   'no-data': status.UNAVAILABLE,
+  unavailable: status.UNAVAILABLE,
   moved: status.UNAVAILABLE,
   timeout: status.DEADLINE_EXCEEDED,
   'unknown-outcome': status.UNKNOWN,

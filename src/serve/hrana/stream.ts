@@ -40,18 +40,18 @@ export interface StreamOptions {
   readonly transaction: OpenTransaction | null;
   /** The `Idempotency-Key` of its writes; null: they have none. */
   readonly key: string | null;
-  /** How its reads are answered. */
-  readonly read: Omit<ReadRequest, 'work' | 'transaction' | 'mayStayOpen'>;
+  /** How its reads are answered, and when its writes are. */
+  readonly read: Omit<ReadRequest, 'work' | 'transaction' | 'mayStayOpen'> & Parameters['promise'];
 }
 
 /** Reads as a request wants them: `level` is what its field says, empty for none. */
 export function readsOf(
   database: Database,
-  { bounds, level: usual, timeoutMs }: Parameters,
+  { bounds, promise, level: usual, timeoutMs }: Parameters,
   level: string,
 ): StreamOptions['read'] {
   const wanted = level === '' ? usual : parseLevel(level);
-  return { ...bounds, level: levelOf(wanted, database), timeoutMs, forward: true };
+  return { ...bounds, ...promise, level: levelOf(wanted, database), timeoutMs, forward: true };
 }
 
 /** What the database is asked besides statements. */
@@ -175,6 +175,7 @@ export class Stream {
       work,
       timeoutMs: read.timeoutMs,
       forward: read.forward,
+      acknowledge: read.acknowledge,
       reader: read.reader,
     });
     this.#keep(reply, false);

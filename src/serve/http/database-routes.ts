@@ -25,7 +25,7 @@ export function databaseRoutes(
     }
     // With settings it is there afterwards, and has them, whether it was there before or not.
     const settings = checkSettings(parseObject(body));
-    await databases.create(name, timeoutMs).catch((cause: unknown) => {
+    await databases.create(name, timeoutMs, settings).catch((cause: unknown) => {
       if (!(cause instanceof QuorliteError) || cause.code !== 'name-taken') throw cause;
     });
     answers.json(response, await databases.configure(name, settings, timeoutMs), pretty);
@@ -46,6 +46,11 @@ export function databaseRoutes(
       case 'fork':
         answers.json(response, await databases.fork(name, to), pretty);
         return;
+      case 'create': {
+        const settings = parseObject(await bodyOf(exchange));
+        answers.json(response, await databases.create(name, timeoutMs, settings), pretty);
+        return;
+      }
       case 'settings': {
         const change = parseObject(await bodyOf(exchange));
         answers.json(response, await databases.configure(name, change, timeoutMs), pretty);
@@ -56,7 +61,7 @@ export function databaseRoutes(
         return;
       default: {
         const text =
-          'there are POST /databases/NAME/rename?to=OTHER, /fork?to=OTHER, /settings and /load';
+          'use POST /databases/NAME/rename?to=NEW, /fork?to=NEW, /create, /settings or /load';
         throw new QuorliteError('invalid-request', `Cannot do ${target.path}: ${text}`);
       }
     }

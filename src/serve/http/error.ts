@@ -62,6 +62,7 @@ const WORDINGS: Readonly<Record<ErrorCode, Wording>> = {
   'stale-read': inside(503, asIs),
   stopping: outside(503, said('node is stopping')),
   'not-ready': inside(503, said('store not ready')),
+  unavailable: outside(503, asIs),
   membership: outside(500, asIs),
   'not-member': outside(503, asIs),
   'wrong-cluster': outside(500, asIs),

@@ -2,7 +2,7 @@ import { parseDuration } from '../../base/duration.ts';
 import type { ReadLevel } from '../../base/read-level.ts';
 import { BACKUP_FORMATS, type BackupContent, type BackupFormat } from '../../command/backup.ts';
 import type { Database } from '../../db/database.ts';
-import type { ReadBounds } from '../../db/request.ts';
+import type { ReadBounds, WriteRequest } from '../../db/request.ts';
 
 /** The parameters of a request's query string, as rqlite reads them. */
 export interface Parameters {
@@ -32,6 +32,8 @@ export interface Parameters {
   /** Null when not given. */
   readonly linearizableTimeoutMs: number | null;
   readonly bounds: ReadBounds;
+  /** (ours) `acknowledge=head`, as a part of a write request; else empty. */
+  readonly promise: Pick<WriteRequest, 'acknowledge'>;
   /** (ours) The name of a database; null when not given. */
   readonly database: string | null;
   /** (ours) A new name. */
@@ -67,7 +69,7 @@ const REMEMBERED_MAX = 256;
 const REMEMBERED_LENGTH_MAX = 160;
 
 const DURATIONS = ['timeout', 'freshness', 'db_timeout', 'linearizable_timeout'];
-const INTEGERS = ['retries', 'trailing_logs', 'min_index'];
+const INTEGERS = ['retries', 'trailing_logs', 'min_index', 'max_lag'];
 const INT64_MAX = 2n ** 63n - 1n;
 
 const remembered = new Map<string, ParsedParameters>();
@@ -151,6 +153,8 @@ function findProblem(values: ReadonlyMap<string, string>): string | null {
     const text = values.get(name);
     if (text !== undefined && !isInteger(text)) return `${name} is not a valid integer`;
   }
+  if (!['head', 'tail'].includes(values.get('acknowledge') ?? 'tail'))
+    return 'acknowledge is not one of head, tail';
   if (values.has('fmt') && formatOf(values) === undefined)
     return `fmt is not one of ${BACKUP_FORMATS.join(', ')}`;
   return values.get('q') === '' ? 'query parameter not set' : null;
@@ -198,7 +202,9 @@ function complete(values: ReadonlyMap<string, string>): Parameters {
       isFreshnessStrict: values.has('freshness_strict'),
       // Ours: what `raft_index` gave for a write.
       minIndex: Math.max(0, Number(values.get('min_index') ?? 0)),
+      ...(values.has('max_lag') ? { maxLag: Number(values.get('max_lag')) } : {}),
     },
+    promise: values.get('acknowledge') === 'head' ? { acknowledge: 'head' } : {},
     database: values.get('db') ?? null,
     to: values.get('to') ?? '',
     backup: {

@@ -38,7 +38,7 @@ export function toWrite(
 ): WriteRequest {
   const work = workOf(statements, parameters, { rows, rights: access.rightsOn(name, 'execute') });
   const { timeoutMs, redirect } = parameters;
-  const request = { work, timeoutMs, forward: !redirect };
+  const request = { work, timeoutMs, forward: !redirect, ...parameters.promise };
   return key === null ? request : { ...request, key: requestKey(key, work) };
 }
 

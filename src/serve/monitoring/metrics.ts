@@ -135,6 +135,16 @@ function writeCluster(out: Exposition, node: NodeReport): void {
     'Copies of a database that this node took from another one.',
     measures.copiesInstalled,
   );
+  out.counter(
+    'quorlite_chain_reads_total',
+    'Strong reads of chains, by version: clean, or dirty if the node had to ask the tail.',
+    Object.entries(measures.chainReads).map(([version, count]) => [{ version }, count] as const),
+  );
+  out.counter(
+    'quorlite_chain_version_queries_total',
+    'Messages that asked a tail for the committed version.',
+    measures.versionQueries,
+  );
 }
 
 function writeDatabases(out: Exposition, databases: readonly DatabaseReport[]): void {

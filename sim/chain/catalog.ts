@@ -1,0 +1,78 @@
+import { NO_BYTES } from '../../src/base/bytes.ts';
+import { type ChainPolicy, DEFAULT_POLICY } from '../../src/base/chain-policy.ts';
+import type { Clock } from '../../src/base/clock.ts';
+import type { Layout } from '../../src/chain/layout.ts';
+import type { Chains } from '../../src/host/chains/chains.ts';
+import type { ChainCatalog } from '../../src/host/chains/record.ts';
+import { FIRST_GROUP } from '../../src/host/node-ports.ts';
+import type { Index, Position, Term } from '../../src/raft/entry.ts';
+import type { Replica } from '../../src/replica/replica.ts';
+import type { Truth } from '../truth.ts';
+
+/** Reading the catalog takes a moment, as in the product. */
+const READ_MS = 0.5;
+const SAVE_MS = 2000;
+
+/**
+ * The catalog's record of the chain. A layout takes an entry in the real log of the cluster's
+ * group, and a node sees it when it has applied that entry. Only the SQL is left out.
+ */
+export class SimulatedCatalog {
+  policy: ChainPolicy;
+  readonly #truth: Truth;
+  /** What leaders have put into their logs, committed or not, by index. */
+  readonly #saves: (Position & { readonly layout: Layout })[] = [];
+
+  constructor(truth: Truth, policy: Partial<ChainPolicy>) {
+    this.#truth = truth;
+    this.policy = { ...DEFAULT_POLICY, ...policy };
+  }
+
+  /** The layouts that were stored up to entry `through`, oldest first. */
+  layouts(through: Index = Infinity): readonly Layout[] {
+    const stored: Layout[] = [];
+    for (const { index, term, layout } of this.#saves) {
+      const isCommitted = index <= through && this.#truth.committed[index - 1]?.term === term;
+      if (isCommitted && layout.revision === stored.length + 1) stored.push(layout);
+    }
+    return stored;
+  }
+
+  get newest(): Layout | null {
+    return this.layouts().at(-1) ?? null;
+  }
+
+  ofEpoch(epoch: Term): Layout | null {
+    return this.layouts().find((layout) => layout.epoch === epoch) ?? null;
+  }
+
+  /** Lets the chains of a process follow its replica of the cluster's group. */
+  attach(chains: Chains, replica: Replica, clock: Clock): void {
+    const save: ChainCatalog['save'] = (layouts, done) => {
+      const run = (): Uint8Array => {
+        const { last, currentTerm: term } = replica.core;
+        for (const layout of layouts.values()) this.#saves.push({ index: last + 1, term, layout });
+        this.#saves.sort((left, right) => left.index - right.index);
+        return NO_BYTES;
+      };
+      const deadline = clock.now() + SAVE_MS;
+      replica.propose({ run, deadline, done: () => void clock.after(2 * READ_MS, done) });
+    };
+    const policy = (): ChainPolicy => this.policy;
+    const follow = (index: Index): void => {
+      const record = {
+        layout: this.layouts(index).at(-1) ?? null,
+        maker: null,
+        get policy(): ChainPolicy {
+          return policy();
+        },
+      };
+      chains.follow({ records: new Map([[FIRST_GROUP, record]]), index, save });
+      replica.whenApplied(index + 1, () => {
+        const { applied } = replica;
+        if (applied > index) clock.after(READ_MS, () => follow(applied));
+      });
+    };
+    follow(replica.applied);
+  }
+}

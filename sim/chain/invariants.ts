@@ -1,0 +1,101 @@
+import { type ChainNode, idsOf, isShort } from '../../src/chain/layout.ts';
+import type { Index } from '../../src/raft/entry.ts';
+import type { Seat } from '../seat.ts';
+import { type Invariant, Violation, type World } from '../watch.ts';
+import type { SimulatedCatalog } from './catalog.ts';
+
+/** What must hold of a chain after every step, besides the invariants that it shares with Raft. */
+export function chainInvariants(
+  group: { readonly seats: readonly Seat[] },
+  catalog: SimulatedCatalog,
+): Invariant[] {
+  return [durablePrefix(catalog), onAllDisks(catalog), fenced(group), complete(catalog)];
+}
+
+/** I19: what a member passes on as durable is on its disk, and on the disks of all before it. */
+function durablePrefix(catalog: SimulatedCatalog): Invariant {
+  return {
+    id: 'I19',
+    onForward: (world, node, { epoch, durable }) => {
+      if (node.handed.termAt(durable) !== epoch) return;
+      const order = catalog.ofEpoch(epoch)?.order ?? [];
+      // In a later epoch, a node may have replaced what was not committed.
+      const before = order
+        .slice(0, idsOf(order).indexOf(node.id) + 1)
+        .filter(
+          ({ id }) => !world.nodes.some((one) => one.id === id && one.handed.lastTerm > epoch),
+        );
+      const missing = lacking(world, before, durable, epoch);
+      if (missing === null) return;
+      throw new Violation('I19', `${node.id} says that ${durable} is durable; ${missing} lacks it`);
+    },
+  };
+}
+
+/** I20: a committed entry is on the disk of every member of its epoch, which has enough members. */
+function onAllDisks(catalog: SimulatedCatalog): Invariant {
+  let checked: Index = 0;
+  return {
+    id: 'I20',
+    onCore: (world, node, { after: { commit } }) => {
+      const epoch = node.handed.termAt(commit);
+      if (commit <= checked || epoch === null) return;
+      checked = commit;
+      const layout = catalog.ofEpoch(epoch);
+      const text = `${node.id} commits ${commit} in epoch ${epoch}`;
+      if (layout === null) throw new Violation('I20', `${text}, which the catalog does not have`);
+      if (isShort(layout)) throw new Violation('I20', `${text}, which has too few members`);
+      const missing = lacking(world, layout.order, commit, epoch);
+      if (missing !== null) throw new Violation('I20', `${text}; ${missing} has not stored it`);
+    },
+  };
+}
+
+/**
+ * I21: at every true moment, a node that would answer a strong read has every committed entry, and
+ * at most one such node is a tail that answers version queries.
+ */
+function fenced(group: { readonly seats: readonly Seat[] }): Invariant {
+  return {
+    id: 'I21',
+    onCore: ({ truth }) => {
+      const { commit, committed } = truth;
+      const tails = [];
+      for (const seat of group.seats) {
+        const core = seat.replica?.core;
+        if (core?.protocol !== 'chain' || !seat.holdsLease()) continue;
+        if (commit >= core.first && core.term(commit) !== committed[commit - 1]?.term) {
+          throw new Violation('I21', `${seat.id} would answer a read without entry ${commit}`);
+        }
+        // A process that waits for its disk is ahead of the true time, and so is what it knows.
+        const isTail = core.config.voters.at(-1) === seat.id && core.commit <= commit;
+        if (isTail && core.report().hasBegun) tails.push(seat.id);
+      }
+      if (tails.length > 1) throw new Violation('I21', `${tails.join(' and ')} are both the tail`);
+    },
+  };
+}
+
+/** I22, the last serving node rule: the head, and each possible next one, has every commit. */
+function complete(catalog: SimulatedCatalog): Invariant {
+  return {
+    id: 'I22',
+    onCore: (world) => {
+      const { commit, committed } = world.truth;
+      const { complete: nodes = [], order = [] } = catalog.newest ?? {};
+      const term = committed[commit - 1]?.term ?? 0;
+      const missing = lacking(world, [...nodes, ...order.slice(0, 1)], commit, term);
+      if (missing === null) return;
+      throw new Violation('I22', `${missing} counts as complete, and lacks entry ${commit}`);
+    },
+  };
+}
+
+/** The first of `nodes` whose disk lacks an entry, unless that disk has lied. */
+function lacking(world: World, nodes: readonly ChainNode[], index: Index, term: number) {
+  const ids = idsOf(nodes);
+  const found = world.nodes.find(({ id, tainted, durable }) => {
+    return ids.includes(id) && !tainted && !durable.holds(index, term);
+  });
+  return found?.id ?? null;
+}

@@ -1,0 +1,73 @@
+import { QuorliteError } from './errors.ts';
+import type { NodeId } from './ids.ts';
+
+/** How the entries of a database are replicated. */
+export type Protocol = 'raft' | 'chain';
+
+/** Which nodes a chain should have. */
+export interface ChainPolicy {
+  /** Exactly these nodes, from head to tail; empty: the coordinator chooses. */
+  readonly order: readonly NodeId[];
+  /** The number of nodes, in each zone if zones are used; 0: all nodes. */
+  readonly length: number;
+  /** The zones to use, in order. `eu:2` gives a zone a length of its own. */
+  readonly zones: readonly string[];
+  /** Without `zones`: the number of zones that the coordinator chooses; 0: it ignores zones. */
+  readonly zoneCount: number;
+  /** Writes need this many members; 0: two, or one if the chain can have only one. */
+  readonly minimum: number;
+  /**
+   * If the chain is stopped in this epoch and its last members have been removed from the cluster,
+   * it goes on from the node with the newest log. Acknowledged writes may be lost. 0: never.
+   */
+  readonly restartEpoch: number;
+}
+
+/** The nodes that a chain has now. */
+export interface ChainView {
+  /** Grows with every change of the members. */
+  readonly epoch: number;
+  /** The members, from head to tail. */
+  readonly order: readonly NodeId[];
+  /** Nodes that become members once they run and have caught up. */
+  readonly joining: readonly NodeId[];
+  /** With fewer members than this, the chain refuses writes. */
+  readonly minimum: number;
+}
+
+/** A chain over all nodes. */
+export const DEFAULT_POLICY: ChainPolicy = {
+  order: [],
+  length: 0,
+  zones: [],
+  zoneCount: 0,
+  minimum: 0,
+  restartEpoch: 0,
+};
+
+const NAMES_MAX = 255;
+
+/** Checks part of a policy that a client sent. @throws {QuorliteError} `invalid-request` */
+export function checkPolicy(given: unknown): void {
+  const names = Object.keys(DEFAULT_POLICY).join(', ');
+  if (typeof given !== 'object' || given === null || Array.isArray(given))
+    throw refusal(`chain is an object with some of ${names}`);
+  for (const [name, value] of Object.entries(given)) {
+    if (!Object.hasOwn(DEFAULT_POLICY, name))
+      throw refusal(`there is no "chain.${name}"; there are ${names}`);
+    if (name === 'order' || name === 'zones') {
+      if (!isNames(value)) throw refusal(`chain.${name} is a list of different names`);
+    } else if (!Number.isSafeInteger(value) || value < 0)
+      throw refusal(`chain.${name} is an integer, 0 or more`);
+  }
+}
+
+function isNames(value: unknown): boolean {
+  if (!Array.isArray(value) || value.length > NAMES_MAX) return false;
+  const isName = (one: unknown): boolean => typeof one === 'string' && /^.{1,255}$/.test(one);
+  return value.every(isName) && new Set(value).size === value.length;
+}
+
+function refusal(reason: string): QuorliteError {
+  return new QuorliteError('invalid-request', `Cannot change the settings: ${reason}`);
+}

@@ -1,0 +1,71 @@
+import { type ChainPolicy, type ChainView, DEFAULT_POLICY } from '../base/chain-policy.ts';
+import { QuorliteError } from '../base/errors.ts';
+import type { GroupId } from '../base/ids.ts';
+import { idsOf, type Layout } from '../chain/layout.ts';
+import { holdsData, parseZone } from '../chain/placement.ts';
+import type { ChainRecord } from '../host/chains/record.ts';
+import type { Member } from '../raft/config.ts';
+import type { Change } from './ask.ts';
+import type { CatalogTable, Records } from './records.ts';
+
+/** A layout that is not stored by then is out of date. */
+const SAVE_MS = 2000;
+
+const SCHEMA = 'CREATE TABLE IF NOT EXISTS chains (id INTEGER PRIMARY KEY, layout TEXT NOT NULL)';
+const SAVE = `INSERT INTO chains VALUES (?, ?) ON CONFLICT DO UPDATE SET layout = excluded.layout
+              WHERE layout ->> 'revision' = (excluded.layout ->> 'revision') - 1`;
+const PRUNE = 'DELETE FROM chains WHERE id NOT IN (SELECT id FROM databases)';
+
+/** The databases among `records` that are chains, with the layouts that this node has now. */
+export async function readChains(
+  table: CatalogTable,
+  { databases }: Records,
+): Promise<ReadonlyMap<GroupId, ChainRecord>> {
+  const chains = databases.filter(({ settings }) => settings.protocol === 'chain');
+  if (chains.length === 0) return new Map();
+  const layouts = await table.readPairs('SELECT id, layout FROM chains');
+  return new Map(
+    chains.map(({ id, settings, maker }) => {
+      const layout = JSON.parse(layouts.get(String(id)) ?? 'null') as Layout | null;
+      return [id, { layout, maker, policy: { ...DEFAULT_POLICY, ...settings.chain } }];
+    }),
+  );
+}
+
+/** Stores each layout whose revision follows the stored one. */
+export async function saveLayouts(
+  table: CatalogTable,
+  layouts: ReadonlyMap<GroupId, Layout>,
+): Promise<void> {
+  const saves = [...layouts].map(([id, one]): Change => [SAVE, BigInt(id), JSON.stringify(one)]);
+  await table.change([[SCHEMA], ...saves, [PRUNE]], SAVE_MS);
+}
+
+/** A layout as clients see it. */
+export function viewOf({ epoch, order, joining, minimum }: Layout): ChainView {
+  return { epoch, order: idsOf(order), joining: idsOf(joining), minimum };
+}
+
+/** @throws {QuorliteError} `invalid-request` when it names an unknown node, zone or epoch */
+export function checkNames(
+  { order = [], zones = [], restartEpoch = 0 }: Partial<ChainPolicy>,
+  cluster: readonly Member[],
+  layout: Layout | null,
+): void {
+  const nodes = cluster.filter(holdsData);
+  const known = nodes.map(({ zone }) => zone);
+  for (const id of order) checkName('node', id, idsOf(nodes));
+  for (const zone of zones) checkName('zone', parseZone(zone).name, known);
+  if (restartEpoch !== 0 && restartEpoch !== layout?.epoch)
+    throw refusal(`it is in epoch ${layout?.epoch ?? 0}, not ${restartEpoch}`);
+}
+
+function checkName(kind: string, name: string, names: readonly string[]): void {
+  if (names.includes(name)) return;
+  const list = [...new Set(names)].map((one) => `"${one}"`).join(', ');
+  throw refusal(`there is no ${kind} "${name}" that can hold data; there are ${list}`);
+}
+
+function refusal(reason: string): QuorliteError {
+  return new QuorliteError('invalid-request', `Cannot set up the chain: ${reason}`);
+}

@@ -1,0 +1,214 @@
+import type { NodeId } from '../base/ids.ts';
+import type { Random } from '../base/prng.ts';
+import { EMPTY_CONFIG } from '../raft/config-codec.ts';
+import type { Config, Member } from '../raft/config.ts';
+import type { Effects, Role, SnapshotMark } from '../raft/effects.ts';
+import type { Entry, Index, Term } from '../raft/entry.ts';
+import type { Accepted, Refused } from '../raft/proposals.ts';
+import type { Fitness, Restored } from '../raft/state.ts';
+import type { RaftStatus } from '../raft/status.ts';
+import { deadline, takeEffects } from './drain.ts';
+import { adoptLayout, append } from './epoch.ts';
+import { idsOf, includes, isShort, type Layout } from './layout.ts';
+import type { ChainMessage } from './message.ts';
+import { isReadable, registerRead } from './reads.ts';
+import { type ChainReport, isBlocked, reportOf, statusOf } from './report.ts';
+import { compact, markAt, receiveSnapshot } from './snapshot.ts';
+import { type ChainSettings, ChainState } from './state.ts';
+import { step } from './step.ts';
+
+/** Why a node of a chain takes no proposals now. */
+export type ChainRefusal = 'not-leader' | 'transferring' | 'overloaded' | 'short-chain';
+
+/**
+ * Chain replication with apportioned queries on one node: a synchronous state machine with the
+ * same effects as `Raft`, so that one driver runs both. Methods without a comment are described
+ * there. The head counts as the leader, and the epoch as the term. See docs/craq.md.
+ */
+export class Chain {
+  readonly protocol = 'chain';
+  readonly #state: ChainState;
+  #cluster: readonly Member[] = [];
+
+  constructor(settings: ChainSettings, restored: Restored, random: Random, now: number) {
+    this.#state = new ChainState(settings, restored, { random, now });
+  }
+
+  /** Takes the layout that this node's catalog has. `cluster` gives the addresses of its nodes. */
+  setLayout(layout: Layout, cluster: readonly Member[], now: number): void {
+    const state = this.#state;
+    const known = state.layout?.revision ?? 0;
+    if (layout.revision < known || (layout.revision === known && cluster === this.#cluster)) return;
+    this.#cluster = cluster;
+    const { order, joining } = layout;
+    const members = cluster.filter((one) => includes(order, one) || includes(joining, one));
+    state.config = { ...EMPTY_CONFIG, voters: idsOf(order), learners: idsOf(joining), members };
+    if (layout.revision === known) return;
+    state.now = now;
+    adoptLayout(state, layout);
+    for (const message of state.early.splice(0)) step(state, message);
+  }
+
+  /** Renews the lease: `setLayout` has had every layout that was stored before `sinceMs`. */
+  confirmLayout(sinceMs: number): void {
+    this.#state.confirmedMs = Math.max(this.#state.confirmedMs, sinceMs);
+  }
+
+  get layout(): Layout | null {
+    return this.#state.layout;
+  }
+
+  /** Whether the chain has members, and this node is none of them. */
+  get isOutside(): boolean {
+    const { layout, settings } = this.#state;
+    return layout !== null && !includes(layout.order, settings);
+  }
+
+  /** Whether this node's log has every entry that is committed at `now`. */
+  isReadable(now: number): boolean {
+    return isReadable(this.#state, now);
+  }
+
+  /** For the coordinator. */
+  report(): ChainReport {
+    return reportOf(this.#state);
+  }
+
+  tick(now: number): void {
+    this.#state.now = now;
+  }
+
+  step(message: ChainMessage, now: number): void {
+    this.#state.now = now;
+    step(this.#state, message);
+  }
+
+  get refusal(): ChainRefusal | null {
+    const { current, layout, fitness, log, commit, settings } = this.#state;
+    if (current?.predecessor !== null || layout === null) return 'not-leader';
+    if (isShort(layout)) return 'short-chain';
+    // The coordinator is about to change the chain, or has removed this node already.
+    if (fitness === 'unfit' || isBlocked(this.#state)) return 'transferring';
+    return log.bytes(commit, log.last) > settings.uncommittedBytesMax ? 'overloaded' : null;
+  }
+
+  propose(payloads: readonly Uint8Array[]): Accepted | Refused<ChainRefusal> {
+    const { current, log, epoch } = this.#state;
+    const { refusal, leader } = this;
+    if (refusal !== null || current === null) {
+      return { ok: false, reason: refusal ?? 'not-leader', leader };
+    }
+    const first = log.last + 1;
+    for (const data of payloads) append(this.#state, current, 'normal', data);
+    return { ok: true, first, term: epoch };
+  }
+
+  /** As in `Raft`. A `tick` must come between the arrival of the reads and this call. */
+  readIndex(context: number): void {
+    registerRead(this.#state, context);
+  }
+
+  ioDone(ticket: number): void {
+    this.#state.writes.ioDone(ticket);
+  }
+
+  applied(index: Index): void {
+    this.#state.applied = Math.max(this.#state.applied, index);
+  }
+
+  compact(index: Index): void {
+    compact(this.#state, index);
+  }
+
+  snapshotReceived(mark: SnapshotMark): boolean {
+    return receiveSnapshot(this.#state, mark);
+  }
+
+  snapshotStatus(peer: NodeId, ok: boolean): void {
+    const { place, now, settings } = this.#state;
+    place?.links.get(peer)?.onSnapshotEnd(ok ? null : now + settings.retryMs);
+  }
+
+  connectionOpened(peer: NodeId): void {
+    this.#state.place?.links.get(peer)?.reset();
+  }
+
+  connectionClosed(peer: NodeId): void {
+    this.#state.place?.links.get(peer)?.reset();
+  }
+
+  setFitness(fitness: Fitness): void {
+    this.#state.fitness = fitness;
+  }
+
+  takeEffects(): Effects<ChainMessage> | null {
+    return takeEffects(this.#state);
+  }
+
+  deadline(): number {
+    return deadline(this.#state);
+  }
+
+  entries(after: Index, through: Index): readonly Entry[] {
+    return this.#state.log.entries(after, through);
+  }
+
+  term(index: Index): Term | null {
+    return this.#state.log.term(index);
+  }
+
+  markAt(index: Index): SnapshotMark | null {
+    return markAt(this.#state, index);
+  }
+
+  /** Milliseconds since the catalog last confirmed the layout. A chain has no heartbeats. */
+  leaderContactAge(now: number): number {
+    return now - this.#state.confirmedMs;
+  }
+
+  logBytes(after: Index): number {
+    return this.#state.log.bytes(after, this.last);
+  }
+
+  get currentTerm(): Term {
+    return this.#state.epoch;
+  }
+
+  get role(): Role {
+    return this.#state.leadership.role;
+  }
+
+  get leader(): NodeId | null {
+    return this.#state.leadership.leader;
+  }
+
+  get first(): Index {
+    return this.#state.log.first;
+  }
+
+  get last(): Index {
+    return this.#state.log.last;
+  }
+
+  /** Entries up to here are on this node's disk. */
+  get durable(): Index {
+    return this.#state.writes.durable;
+  }
+
+  get commit(): Index {
+    return this.#state.commit;
+  }
+
+  get isSettled(): boolean {
+    return this.#state.writes.isSettled;
+  }
+
+  /** The members are its voters, from head to tail; the joining nodes are its learners. */
+  get config(): Config {
+    return this.#state.config;
+  }
+
+  status(): RaftStatus {
+    return statusOf(this.#state);
+  }
+}

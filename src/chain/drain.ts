@@ -1,0 +1,64 @@
+import { takeApply, takeLeadership, takeRecovering } from '../raft/drain.ts';
+import type { Effects } from '../raft/effects.ts';
+import type { Index } from '../raft/entry.ts';
+import { noEffects } from '../raft/outbox.ts';
+import { beginEpoch } from './epoch.ts';
+import { isShort } from './layout.ts';
+import type { ChainMessage } from './message.ts';
+import { driveReads } from './reads.ts';
+import type { ChainState, Place } from './state.ts';
+
+const NOTHING = noEffects<ChainMessage>();
+
+/**
+ * What the inputs since the last call amount to; null when that is nothing. No message waits for
+ * the disk: a message reports only what is durable already.
+ */
+export function takeEffects(state: ChainState): Effects<ChainMessage> | null {
+  if (state.place !== null) drive(state, state.place);
+  driveReads(state);
+  const write = state.writes.take(state.log, { term: state.epoch, vote: null }, state.commit);
+  const outbox = state.outbox.take(state.writes.done);
+  const apply = takeApply(state);
+  const leadership = takeLeadership(state, state.leadership);
+  const recovering = takeRecovering(state);
+  if ((write ?? outbox ?? apply ?? leadership ?? recovering) === null) return null;
+  return { ...(outbox ?? NOTHING), write, apply, leadership, config: null, recovering };
+}
+
+/** When the core has something to do without any input. */
+export function deadline({ current, isTail }: ChainState): number {
+  if (current === null) return Number.POSITIVE_INFINITY;
+  let at = isTail && current.unfenced.size > 0 ? current.fencedAtMs : Number.POSITIVE_INFINITY;
+  for (const { retryAtMs } of current.links.values()) at = Math.min(at, retryAtMs ?? at);
+  return at;
+}
+
+function drive(state: ChainState, place: Place): void {
+  beginEpoch(state, place);
+  if (state.current !== null) {
+    const stored = Math.min(state.writes.durable, place.verified);
+    const durable = Math.min(place.durableBefore, stored);
+    if (state.isTail) commit(state, place, durable);
+    for (const link of place.links.values()) link.drive(state, durable);
+    // Only a confirmed layout proves that no chain counts on the lost entries any more.
+    if (state.isOfEpoch(stored) && Number.isFinite(state.confirmedMs)) state.recovering = false;
+  }
+  acknowledge(state, place);
+}
+
+/** The tail commits what is on the disks of all members. */
+function commit(state: ChainState, place: Place, durable: Index): void {
+  if (state.now >= place.fencedAtMs) place.unfenced.clear();
+  if (place.unfenced.size > 0 || state.layout === null || isShort(state.layout)) return;
+  if (durable > state.commit && state.isOfEpoch(durable)) state.commit = durable;
+}
+
+function acknowledge(state: ChainState, place: Place): void {
+  const { predecessor, replyDue, verified: received } = place;
+  if (predecessor === null || (replyDue === null && state.commit <= place.acknowledged)) return;
+  const content = { received, commit: state.commit, hasGap: replyDue === 'gap' };
+  state.outbox.send({ kind: 'acknowledge', ...state.envelope(predecessor), ...content });
+  place.replyDue = null;
+  place.acknowledged = state.commit;
+}

@@ -1,0 +1,55 @@
+import type { ChainPolicy } from '../base/chain-policy.ts';
+import { rank } from '../base/rendezvous.ts';
+import type { Member } from '../raft/config.ts';
+import { type ChainNode, includes } from './layout.ts';
+
+/** What placement chooses from. */
+export interface Candidates {
+  /** Spreads the chains over the nodes. */
+  readonly key: string;
+  /** The nodes of the cluster that can hold data, whether they run or not. */
+  readonly nodes: readonly Member[];
+  /** Other nodes are chosen only when there are not enough of these. */
+  readonly healthy: readonly ChainNode[];
+  /** These keep their places and their order, as far as the policy allows. */
+  readonly members: readonly ChainNode[];
+}
+
+/** The nodes that a chain should have, from head to tail. The nodes of a zone are neighbours. */
+export function place(policy: ChainPolicy, candidates: Candidates): readonly Member[] {
+  const { key, nodes, healthy, members } = candidates;
+  if (policy.order.length > 0) {
+    return policy.order.flatMap((id) => nodes.filter((node) => node.id === id));
+  }
+  const preference = (node: Member): number => {
+    if (!includes(healthy, node)) return members.length + 1;
+    const at = members.findIndex(({ incarnation }) => incarnation === node.incarnation);
+    return at < 0 ? members.length : at;
+  };
+  const ranked = rank(key, nodes, ({ id }) => id).sort((a, b) => preference(a) - preference(b));
+  const known = [...new Set(nodes.map(({ zone }) => zone))];
+  const zones =
+    policy.zones.length > 0 ? policy.zones : rank(key, known, String).slice(0, policy.zoneCount);
+  if (zones.length === 0) return first(ranked, policy.length);
+  const chosen = zones.flatMap((text) => {
+    const { name, length } = parseZone(text);
+    const inZone = ranked.filter(({ zone }) => zone === name);
+    return first(inZone, length ?? policy.length);
+  });
+  return [...new Set(chosen)];
+}
+
+/** Whether a node of the cluster can be a member of chains. */
+export function holdsData({ role }: Member): boolean {
+  return role !== 'witness' && role !== 'leaving';
+}
+
+/** Splits `eu:2` into a zone and its length; `eu` has none. */
+export function parseZone(text: string): { readonly name: string; readonly length: number | null } {
+  const [, name = text, length] = /^(.*):(\d+)$/.exec(text) ?? [];
+  return { name, length: length === undefined ? null : Number(length) };
+}
+
+function first(nodes: readonly Member[], length: number): readonly Member[] {
+  return length === 0 ? nodes : nodes.slice(0, length);
+}

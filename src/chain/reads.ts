@@ -1,0 +1,60 @@
+// Why a member may answer from its own log. It holds a lease, so no epoch without it has committed
+// anything. An epoch with it commits only what it has stored. So its log has every committed entry.
+// If it knows all of them to be committed, the read is clean. If not, the tail says which are.
+
+import type { VersionReply } from './message.ts';
+import type { ChainState, PendingRead } from './state.ts';
+
+/** Whether the log had every committed entry at `atMs`, which is not in the future. */
+export function isReadable(state: ChainState, atMs: number): boolean {
+  const leaseMs = state.layout?.leaseMs ?? 0;
+  return state.current?.isMember === true && atMs < state.confirmedMs + leaseMs;
+}
+
+/** Registers the reads of one turn. Earlier ones that still wait after `patienceMs` fail. */
+export function registerRead(state: ChainState, context: number): void {
+  const { reads, now, settings } = state;
+  while (reads[0] !== undefined && reads[0].sinceMs + settings.patienceMs <= now) {
+    state.outbox.failReads([reads[0].context]);
+    reads.shift();
+  }
+  reads.push({ context, sinceMs: now, query: null });
+}
+
+/** Confirms the reads that can be answered, and asks the tail once for the others. */
+export function driveReads(state: ChainState): void {
+  const place = state.current;
+  if (state.reads.length === 0 || place === null) return;
+  const isClean = (state.isTail && state.hasBegun) || !hasDirtyVersion(state);
+  const query = { id: state.lastQueryId + 1, last: state.log.last };
+  confirm(state, (read) => {
+    // The acknowledgement of the dirty versions can arrive before the tail's reply.
+    if (read.query !== null) return read.query.last <= state.commit;
+    if (!isReadable(state, read.sinceMs)) return false;
+    if (!isClean && !state.isTail) read.query = query;
+    return isClean;
+  });
+  if (!state.reads.some((read) => read.query === query)) return;
+  state.lastQueryId = query.id;
+  state.outbox.send({ kind: 'version-query', ...state.envelope(place.tail), queryId: query.id });
+}
+
+/** The tail replied, and `commit` is at least its commit index. Earlier queries are covered too. */
+export function onVersionReply(state: ChainState, { queryId }: VersionReply): void {
+  if (!state.reads.some(({ query }) => query?.id === queryId)) return;
+  confirm(state, ({ query }) => query !== null && query.id <= queryId);
+}
+
+function confirm(state: ChainState, isAnswered: (read: PendingRead) => boolean): void {
+  state.reads = state.reads.filter((read) => {
+    if (!isAnswered(read)) return true;
+    state.outbox.confirmRead(read.context, state.commit, read.query === null ? 'clean' : 'dirty');
+    return false;
+  });
+}
+
+/** The first entry of an epoch changes nothing, so reads go on while the tail waits for a lease. */
+function hasDirtyVersion({ log, commit, hasBegun }: ChainState): boolean {
+  if (hasBegun) return log.last > commit;
+  return log.entries(commit, log.last).some(({ kind }) => kind === 'normal');
+}

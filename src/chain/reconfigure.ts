@@ -1,0 +1,129 @@
+// The coordinator's decisions. Reports may be old, and a node that seems dead may be alive: neither
+// can lose a write. Safety needs only two rules. The head is always a node of `complete`, and a
+// member that leaves stays in `removed` until an epoch without it has begun.
+
+import type { ChainPolicy } from '../base/chain-policy.ts';
+import type { Incarnation } from '../base/ids.ts';
+import type { Member } from '../raft/config.ts';
+import { type ChainNode, includes, isShort, type Layout } from './layout.ts';
+import { holdsData, place } from './placement.ts';
+import type { ChainReport } from './report.ts';
+
+/** A database that starts from a copy has the term 1. */
+const FIRST_EPOCH = 2;
+
+/** Unless the policy says otherwise, no acknowledged write is on one disk only. */
+const MINIMUM = 2;
+
+/** What the coordinator knows when it decides about one chain. */
+export interface Situation {
+  /** Spreads the chains over the nodes. */
+  readonly key: string;
+  readonly policy: ChainPolicy;
+  readonly cluster: readonly Member[];
+  /** From the nodes that can be reached. */
+  readonly reports: ReadonlyMap<Incarnation, ChainReport>;
+  /** Nodes whose predecessor could not reach them a short time ago. */
+  readonly suspects: readonly ChainNode[];
+  /** The node that is making the database from a copy, and stays a member meanwhile; or null. */
+  readonly maker: Incarnation | null;
+  /** For a new chain. */
+  readonly leaseMs: number;
+}
+
+/** The layout that should follow `stored`; null when nothing should change, or nothing can. */
+export function nextLayout(stored: Layout | null, situation: Situation): Layout | null {
+  const before = stored === null ? emptyLayout(situation) : withProgress(stored, situation);
+  const { policy, key, reports, suspects } = situation;
+  const nodes = situation.cluster.filter(holdsData);
+  const healthy = nodes.filter((node) => {
+    return reports.get(node.incarnation)?.isWeak === false && !includes(suspects, node);
+  });
+  const wanted = place(policy, { key, nodes, healthy, members: before.order }).map(nodeOf);
+  const minimum = policy.minimum || Math.min(MINIMUM, wanted.length || MINIMUM);
+  const order = nextOrder(before, { wanted, healthy, minimum }, situation);
+  // The last serving node rule: the chain waits for a node that has every committed entry.
+  if (order === null) return null;
+  const epochs = [...reports.values()].map(({ epoch, needsEpoch }) => epoch + Number(needsEpoch));
+  const isNew =
+    !isEqual([order, minimum], [before.order, before.minimum]) ||
+    epochs.some((epoch) => epoch > before.epoch);
+  const isOutside = (node: ChainNode): boolean => !includes(order, node);
+  const next: Layout = {
+    ...before,
+    epoch: isNew ? Math.max(before.epoch, ...epochs) + 1 : before.epoch,
+    order,
+    joining: wanted.filter(isOutside),
+    // A short chain commits nothing, so the nodes that have left it stay complete.
+    complete: before.complete.filter((node) => isShort({ order, minimum }) || !isOutside(node)),
+    removed: [...before.removed, ...before.order].filter(isOutside),
+    minimum,
+  };
+  return isEqual(next, stored) ? null : { ...next, revision: before.revision + 1 };
+}
+
+/** What precedes the first layout. Every node has all of an empty database. */
+function emptyLayout(situation: Situation): Layout {
+  const { maker, leaseMs } = situation;
+  const nodes = situation.cluster.filter(holdsData).map(nodeOf);
+  const complete = nodes.filter(({ incarnation }) => maker === null || incarnation === maker);
+  const lists = { order: [], joining: [], complete, removed: [] };
+  return { revision: 0, epoch: FIRST_EPOCH - 1, ...lists, minimum: 0, leaseMs };
+}
+
+/** Adds to a layout what the reports prove, or what the operator has decided. */
+function withProgress(layout: Layout, situation: Situation): Layout {
+  const { reports, policy } = situation;
+  const hasBegun = [...reports.values()].some((one) => one.epoch === layout.epoch && one.hasBegun);
+  const known = hasBegun ? { ...layout, complete: layout.order, removed: [] } : layout;
+  if (policy.restartEpoch !== layout.epoch) return known;
+  if (known.complete.some((node) => isUsable(node, situation))) return known;
+  // Every node must report: one that is away may have a newer log.
+  const logs = situation.cluster
+    .filter(holdsData)
+    .map((node) => ({ node, ...reports.get(node.incarnation) }));
+  if (logs.some(({ isRecovering }) => isRecovering !== false)) return known;
+  logs.sort(
+    (a, b) => (b.lastEpoch ?? 0) - (a.lastEpoch ?? 0) || (b.lastIndex ?? 0) - (a.lastIndex ?? 0),
+  );
+  return { ...known, complete: logs.slice(0, 1).map(({ node }) => nodeOf(node)) };
+}
+
+/** The next members, with a complete node as head; null when no such node can be reached. */
+function nextOrder(
+  layout: Layout,
+  goal: { wanted: readonly ChainNode[]; healthy: readonly ChainNode[]; minimum: number },
+  situation: Situation,
+): readonly ChainNode[] | null {
+  const { wanted, healthy, minimum } = goal;
+  const isComplete = (node: ChainNode): boolean => includes(layout.complete, node);
+  const canServe = (node: ChainNode): boolean => {
+    if (!isUsable(node, situation) || includes(situation.suspects, node)) return false;
+    const report = situation.reports.get(node.incarnation);
+    const isCaughtUp = report?.epoch === layout.epoch && report.isCaughtUp;
+    return isCaughtUp || isComplete(node) || includes(layout.order, node);
+  };
+  const expected = wanted.filter((node) => includes(healthy, node));
+  const order = expected.filter(canServe);
+  // A member that is no longer wanted stays until its replacement has joined.
+  for (const node of [...layout.order, ...wanted].filter(canServe)) {
+    const isWeak = situation.reports.get(node.incarnation)?.isWeak === true;
+    const length = isWeak ? minimum : Math.max(minimum, expected.length);
+    const isNeeded = order.length < length || node.incarnation === situation.maker;
+    if (isNeeded && !includes(order, node)) order.push(node);
+  }
+  const head = order.find(isComplete) ?? layout.complete.find((one) => isUsable(one, situation));
+  return head === undefined ? null : [head, ...order.filter((node) => node !== head)];
+}
+
+function isUsable({ incarnation }: ChainNode, { reports }: Situation): boolean {
+  return reports.get(incarnation)?.isRecovering === false;
+}
+
+function nodeOf({ id, incarnation }: ChainNode): ChainNode {
+  return { id, incarnation };
+}
+
+function isEqual(left: unknown, right: unknown): boolean {
+  return JSON.stringify(left) === JSON.stringify(right);
+}

@@ -1,0 +1,79 @@
+import type { Index, Term } from '../raft/entry.ts';
+import type { RaftStatus } from '../raft/status.ts';
+import { includes } from './layout.ts';
+import type { ChainState } from './state.ts';
+
+/** What a node tells the coordinator about one chain. */
+export interface ChainReport {
+  /** The flags below are about this epoch. */
+  readonly epoch: Term;
+  /** The last entry of its log. */
+  readonly lastIndex: Index;
+  readonly lastEpoch: Term;
+  /** It may have lost entries, and cannot be a member until it has joined again. */
+  readonly isRecovering: boolean;
+  /** It should leave if the chain can do without it: its disk is full or slow, or it stops. */
+  readonly isWeak: boolean;
+  /** It is a member that has restarted. */
+  readonly needsEpoch: boolean;
+  /** An entry of the epoch is committed. */
+  readonly hasBegun: boolean;
+  /** It has everything that its predecessor knew to be committed. */
+  readonly isCaughtUp: boolean;
+  /** It is a member, and its successor does not answer. */
+  readonly isBlocked: boolean;
+}
+
+/** The report of this node. */
+export function reportOf(state: ChainState): ChainReport {
+  const { epoch, log, layout, current, settings } = state;
+  const isListed = layout?.epoch === epoch && includes(layout.order, settings);
+  return {
+    epoch,
+    lastIndex: log.last,
+    lastEpoch: log.lastPosition.term,
+    isRecovering: state.recovering,
+    isWeak: state.fitness !== 'fit',
+    needsEpoch: isListed && state.place === null,
+    hasBegun: state.hasBegun,
+    isCaughtUp: current !== null && current.verified >= current.commitBefore,
+    isBlocked: isBlocked(state),
+  };
+}
+
+/** Whether this node is a member whose successor does not answer. */
+export function isBlocked({ place, isTail, settings }: ChainState): boolean {
+  const [link] = place === null || isTail ? [] : place.links.values();
+  return link !== undefined && link.unanswered * settings.retryMs >= settings.patienceMs;
+}
+
+/** What a node knows, in the terms that both protocols share. */
+export function statusOf(state: ChainState): RaftStatus {
+  const { settings, log, commit, applied, config, recovering } = state;
+  return {
+    id: settings.id,
+    group: settings.group,
+    ...state.leadership,
+    vote: null,
+    commit,
+    applied,
+    durable: state.writes.durable,
+    first: log.first,
+    last: log.last,
+    config,
+    configIndex: 0,
+    recovering,
+    transferring: null,
+    uncommittedBytes: log.bytes(commit, log.last),
+    progress: [...(state.place?.links.values() ?? [])].map((link) => ({
+      id: link.to,
+      state: link.stage,
+      match: link.received,
+      next: (link.sent ?? commit) + 1,
+      inflightMessages: 0,
+      inflightBytes: log.bytes(link.received, link.sent ?? link.received),
+      recentlyActive: link.unanswered <= 1,
+      recovering: false,
+    })),
+  };
+}

@@ -1,0 +1,38 @@
+import { EMPTY_CONFIG } from '../raft/config-codec.ts';
+import type { SnapshotMark } from '../raft/effects.ts';
+import type { Index } from '../raft/entry.ts';
+import { enterEpoch } from './epoch.ts';
+import type { ChainState } from './state.ts';
+
+/** Where a copy of the state at `index` stands. The members are in the catalog, not in the log. */
+export function markAt({ log }: ChainState, index: Index): SnapshotMark | null {
+  const term = log.term(index);
+  return term === null ? null : { index, term, config: EMPTY_CONFIG };
+}
+
+/** A copy of a committed state arrived. Returns whether it must replace the machine's state. */
+export function receiveSnapshot(state: ChainState, mark: SnapshotMark): boolean {
+  const { index, term } = mark;
+  // The stored epoch must not be behind the log.
+  if (term > state.epoch) enterEpoch(state, term);
+  if (index <= state.commit) return false;
+  const isNew = !state.log.matches(mark);
+  if (isNew) {
+    state.log.reset({ index, term });
+    state.writes.installed(mark);
+    state.applying = index;
+    state.applied = index;
+  }
+  state.commit = index;
+  const { place } = state;
+  if (place !== null) place.verified = isNew ? index : Math.max(place.verified, index);
+  return isNew;
+}
+
+/** The machine's state up to `index` is durable: the log need not hold that any more. */
+export function compact(state: ChainState, index: Index): void {
+  const mark = markAt(state, index);
+  if (mark === null || index <= state.log.start.index || index > state.commit) return;
+  state.log.compact(index);
+  state.writes.compacted(mark);
+}

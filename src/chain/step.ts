@@ -1,0 +1,100 @@
+import type { Index } from '../raft/entry.ts';
+import { impossibleEntries } from '../raft/validate.ts';
+import type { Acknowledge, ChainMessage, Forward } from './message.ts';
+import { onVersionReply } from './reads.ts';
+import type { ChainState, Place } from './state.ts';
+
+/** Messages that are kept for a later epoch. Senders repeat what is dropped. */
+const EARLY_MAX = 32;
+
+/** Handles a message of another node. Never throws, whatever it says. */
+export function step(state: ChainState, message: ChainMessage): void {
+  if (message.epoch > state.epoch) {
+    // Only the catalog starts an epoch. The first `forward` of a link has no entries.
+    if (message.kind === 'forward' && message.entries.length > 0) return;
+    if (state.early.push(message) > EARLY_MAX) state.early.shift();
+    return;
+  }
+  const { place } = state;
+  if (message.epoch < state.epoch || place === null) return;
+  switch (message.kind) {
+    case 'forward':
+      if (message.from === place.predecessor) onForward(state, place, message);
+      return;
+    case 'acknowledge':
+      onAcknowledge(state, place, message);
+      return;
+    case 'version-query': {
+      // Before its epoch has begun, a tail does not know what the last one committed.
+      if (!state.isTail || !state.hasBegun) return;
+      const reply = { queryId: message.queryId, commit: state.commit };
+      state.outbox.send({ kind: 'version-reply', ...state.envelope(message.from), ...reply });
+      return;
+    }
+    case 'version-reply':
+      if (message.from === place.tail && learnCommit(state, place, message)) {
+        onVersionReply(state, message);
+      }
+      return;
+    case 'fenced':
+      place.unfenced.delete(message.incarnation);
+  }
+}
+
+function onForward(state: ChainState, place: Place, message: Forward): void {
+  const { previous, entries, from } = message;
+  const { log } = state;
+  const reason = impossibleEntries({ previous, entries, term: message.epoch });
+  if (reason !== null || [previous, ...entries].some((one) => differs(state, place, one))) {
+    const text = reason ?? `The log of ${from} is not that of this chain: committed entries differ`;
+    state.outbox.protocolError(from, text);
+    return;
+  }
+  if (previous.index > place.verified && !log.matches(previous)) {
+    place.replyDue = 'gap';
+    return;
+  }
+  // Only a conflict truncates: a repeated, shorter message must not remove later entries.
+  const at = entries.findIndex((entry) => entry.index > place.verified && !log.matches(entry));
+  if (at >= 0) {
+    const index = previous.index + 1 + at;
+    if (index <= log.last) log.truncate(index);
+    log.append(entries, at);
+    state.writes.entriesChanged(index);
+  }
+  place.verified = Math.max(place.verified, previous.index + entries.length);
+  place.durableBefore = Math.max(place.durableBefore, message.durable);
+  place.commitBefore = message.commit;
+  state.commit = Math.max(state.commit, Math.min(message.commit, place.verified));
+  if (message.wantsReply) place.replyDue ??= 'received';
+}
+
+/** Whether the log has another entry at an index where it is known to be right. */
+function differs({ log }: ChainState, place: Place, { index, term }: Forward['previous']): boolean {
+  return index <= place.verified && (log.term(index) ?? term) !== term;
+}
+
+function onAcknowledge(state: ChainState, place: Place, message: Acknowledge): void {
+  const link = place.links.get(message.from);
+  if (link === undefined || state.current === null) return;
+  // A member that restarted before it stored this epoch can be behind its successor.
+  const received = Math.min(message.received, place.verified);
+  const commit = Math.min(message.commit, received);
+  if (!state.isTail) state.commit = Math.max(state.commit, commit);
+  link.onAcknowledge({ ...message, received, commit });
+}
+
+/** Takes the commit index from the tail. False: it names a version that does not exist here. */
+function learnCommit(
+  state: ChainState,
+  place: Place,
+  { from, commit }: { readonly from: string; readonly commit: Index },
+): boolean {
+  if (commit > place.verified) {
+    const text = `The tail names version ${commit}, but this member has only ${place.verified}`;
+    state.outbox.protocolError(from, text);
+    return false;
+  }
+  state.commit = Math.max(state.commit, commit);
+  return true;
+}

@@ -1,0 +1,100 @@
+import { ByteReader, ByteWriter, NO_BYTES } from '../base/bytes.ts';
+import type { Clock } from '../base/clock.ts';
+import { QuorliteError } from '../base/errors.ts';
+import type { GroupId } from '../base/ids.ts';
+import type { Replica } from '../replica/replica.ts';
+import { TOPIC } from '../replica/topics.ts';
+import { decodeError, encodeError } from './forward.ts';
+import type { DatabaseEngine } from './no-data.ts';
+import { errorOf, unknownOutcome } from './outcome-errors.ts';
+import type { Ask, Questions } from './questions.ts';
+import { tryAgain } from './try-again.ts';
+
+/** What closing needs of its node. */
+export interface ClosingOptions {
+  readonly replica: Replica;
+  readonly machine: Pick<DatabaseEngine, 'closedBy' | 'setClosedBy'>;
+  readonly questions: Questions;
+  readonly clock: Clock;
+}
+
+/** Closes a database that another one replaces, or opens it again. Any node may ask. */
+export class Closing {
+  readonly #options: ClosingOptions;
+
+  constructor(options: ClosingOptions) {
+    this.#options = options;
+    options.questions.handle(TOPIC.close, (_from, body, answer) => this.#execute(body, answer));
+  }
+
+  /** The group whose database replaces this one; or 0. */
+  get closedBy(): GroupId {
+    return this.#options.machine.closedBy;
+  }
+
+  /**
+   * Closes the database for the group `by`, or opens it if `by` has closed it (0: any group).
+   * Resolves with false if that is known to have changed nothing.
+   */
+  async set(action: 'close' | 'open', by: GroupId, timeoutMs: number): Promise<boolean> {
+    const { clock } = this.#options;
+    const deadline = clock.now() + timeoutMs;
+    let mayHaveChanged = false;
+    for (;;) {
+      const leftMs = Math.max(1, Math.ceil(deadline - clock.now()));
+      const body = new ByteWriter(16)
+        .u8(Number(action === 'close'))
+        .u53(by)
+        .u32(leftMs)
+        .view();
+      const outcome = await this.#askLeader(body, leftMs);
+      if (typeof outcome === 'boolean') return outcome || mayHaveChanged;
+      if (clock.now() >= deadline) throw outcome;
+      // Doing it twice has the same effect as doing it once.
+      mayHaveChanged ||= outcome.code === 'unknown-outcome';
+      await new Promise<void>((resolve) => void tryAgain(this.#options, resolve));
+    }
+  }
+
+  #askLeader(body: Uint8Array, timeoutMs: number): Promise<boolean | QuorliteError> {
+    const { replica, questions } = this.#options;
+    const { leader: to } = replica.leadership;
+    return new Promise((resolve) => {
+      const answer: Ask = (error, result) => {
+        resolve(error === null ? result[0] === 1 : decodeError(error, 'not-ready'));
+      };
+      if (replica.isLeader) this.#execute(body, answer);
+      else if (to === null) resolve(new QuorliteError('no-leader', 'leader not found'));
+      else {
+        questions.ask({ to, topic: TOPIC.close, body, timeoutMs }, (reply) => {
+          if (reply.kind === 'answered') answer(reply.error, reply.body);
+          else if (reply.kind === 'lost') resolve(unknownOutcome(reply.reason));
+          else resolve(new QuorliteError('no-leader', reply.reason));
+        });
+      }
+    });
+  }
+
+  #execute(body: Uint8Array, answer: Ask): void {
+    const { replica, machine, clock } = this.#options;
+    const reader = new ByteReader(body);
+    const [closes, by, timeoutMs] = [reader.u8() === 1, reader.u53(), reader.u32()];
+    if (reader.failed) {
+      answer('invalid-request: Malformed request to close a database', NO_BYTES);
+      return;
+    }
+    replica.propose({
+      deadline: clock.now() + timeoutMs,
+      run: () => {
+        const now = machine.closedBy;
+        const opened = by === 0 || by === now ? 0 : now;
+        // Of two groups, the one that began later replaces the database.
+        return Uint8Array.of(Number(machine.setClosedBy(closes ? Math.max(now, by) : opened)));
+      },
+      done: (outcome) => {
+        if (outcome.kind === 'applied') answer(null, outcome.result);
+        else answer(encodeError(errorOf(outcome)), NO_BYTES);
+      },
+    });
+  }
+}

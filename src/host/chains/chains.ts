@@ -1,0 +1,223 @@
+import type { Timer } from '../../base/clock.ts';
+import type { GroupId, NodeId } from '../../base/ids.ts';
+import type { Chain } from '../../chain/chain.ts';
+import { idsOf, includes } from '../../chain/layout.ts';
+import type { ChainReport } from '../../chain/report.ts';
+import { decodeChainMessage } from '../../peer/chain-codec.ts';
+import type { Packet } from '../../peer/transport.ts';
+import type { Index } from '../../raft/entry.ts';
+import type { Replica } from '../../replica/replica.ts';
+import { TOPIC } from '../../replica/topics.ts';
+import type { Host } from '../host.ts';
+import { CLUSTER_GROUP, type NodeHostOptions, type NodePorts } from '../node-ports.ts';
+import { Coordinator, ROUNDS_PER_TIMEOUT } from './coordinator.ts';
+import { Lease } from './lease.ts';
+import type { ChainCatalog } from './record.ts';
+import { decodeReports, encodeReports } from './reports.ts';
+
+/** Writes wait for the lease of a dead member. That takes less time than an election may. */
+const LEASE_SHARE = 0.5;
+
+/** A disk that has stored nothing for this many rounds is too slow for a chain. */
+const STALLED_ROUNDS = 2 * ROUNDS_PER_TIMEOUT;
+
+/** How often a node that stops checks whether it has left its chains. */
+const LEAVE_POLL_MS = 5;
+
+interface Running {
+  readonly core: Chain;
+  /** Its durable index in the last round, and for how many rounds entries have waited there. */
+  durable: Index;
+  stalled: number;
+}
+
+/**
+ * The chains of a node: gives their cores the layouts and the lease from the catalog, and reports
+ * to the coordinator, which runs on the catalog's leader. Without chains it does nothing.
+ */
+export class Chains {
+  readonly #options: NodeHostOptions;
+  readonly #ports: NodePorts;
+  readonly #host: Host;
+  readonly #running = new Map<GroupId, Running>();
+  #catalog: ChainCatalog = { records: new Map(), index: 0, save: () => {} };
+  #cluster: { readonly replica: Replica; readonly lease: Lease } | null = null;
+  #coordinator: Coordinator | null = null;
+  #timer: Timer | null = null;
+  #isReportDue = false;
+  #stage: 'running' | 'leaving' | 'closed' = 'running';
+
+  constructor(options: NodeHostOptions, ports: NodePorts, host: Host) {
+    this.#options = options;
+    this.#ports = ports;
+    this.#host = host;
+  }
+
+  /** Takes what the catalog says now. A chain must be in it before its group is opened. */
+  follow(catalog: ChainCatalog): void {
+    this.#catalog = catalog;
+    for (const group of this.#running.keys()) {
+      if (!catalog.records.has(group)) this.#running.delete(group);
+    }
+    this.#update();
+    this.#cluster?.lease.onFollowed(catalog.index);
+    this.#reportSoon();
+  }
+
+  /** Whether a group is a chain. */
+  has(group: GroupId): boolean {
+    return this.#catalog.records.has(group);
+  }
+
+  /** Whether a chain has `id` as a member. */
+  hasMember(id: NodeId): boolean {
+    const records = [...this.#catalog.records.values()];
+    return records.some(({ layout }) => idsOf(layout?.order ?? []).includes(id));
+  }
+
+  /** Whether this node knows a leader of the catalog. Without one it gets no lease. */
+  get hasCoordinator(): boolean {
+    return (this.#cluster?.replica.leadership.leader ?? null) !== null;
+  }
+
+  /** A group of any protocol was opened. */
+  onOpened(replica: Replica): void {
+    const { group, core } = replica;
+    if (group === CLUSTER_GROUP) {
+      const lease = new Lease(this.#ports.clock, replica, () => this.#update());
+      this.#cluster = { replica, lease };
+    }
+    if (core.protocol !== 'chain') return;
+    this.#running.set(group, { core, durable: 0, stalled: 0 });
+    this.#update();
+    this.#reportSoon();
+  }
+
+  /** The catalog has another leader, or none. */
+  onLeader(): void {
+    const replica = this.#cluster?.replica;
+    const { incarnation } = this.#options;
+    this.#coordinator = null;
+    if (replica?.isLeader === true) {
+      this.#coordinator = new Coordinator({
+        catalog: () => this.#catalog,
+        cluster: () => replica.raft.settledConfig?.members ?? [],
+        isConnected: (node) =>
+          node.incarnation === incarnation || includes(this.#ports.transport.connected(), node),
+        leaseMs: this.#leaseMs,
+      });
+    }
+    this.#reportSoon();
+  }
+
+  /** A client reads from this chain. */
+  needLease(group: GroupId): void {
+    this.#cluster?.lease.need(this.#catalog.records.get(group)?.layout?.leaseMs ?? this.#leaseMs);
+  }
+
+  /** Takes messages of chains and reports; returns whether the packet was one. */
+  onPacket(from: NodeId, packet: Packet): boolean {
+    if (packet.kind !== 'note') return false;
+    const { topic, group, body } = packet;
+    if (topic === TOPIC.chainReports) {
+      const reports = decodeReports(body);
+      if (reports === null) this.#ports.transport.disconnect(from, 'Malformed report on chains');
+      else this.#coordinator?.onReports(from, reports);
+      this.#coordinator?.decide();
+    } else if (topic === TOPIC.chain || topic === TOPIC.chainEntries) {
+      const message = decodeChainMessage(body, { from, to: this.#options.id });
+      if (message === null) this.#ports.transport.disconnect(from, 'Malformed message of a chain');
+      else this.#host.onMessage(group, message);
+    } else return false;
+    return true;
+  }
+
+  onDisconnected(peer: NodeId): void {
+    this.#coordinator?.onDisconnected(peer);
+    this.#coordinator?.decide();
+  }
+
+  /** Leaves the chains that can do without this node, so that they need not wait for its lease. */
+  leave(done: () => void): void {
+    const { clock } = this.#ports;
+    if (this.#stage === 'running') this.#stage = 'leaving';
+    this.#reportSoon();
+    const deadline = clock.now() + this.#leaseMs;
+    const poll = (): void => {
+      const isDone = [...this.#running.values()].every(({ core: { layout, isOutside } }) => {
+        return layout === null || isOutside || layout.order.length <= layout.minimum;
+      });
+      if (isDone || clock.now() >= deadline) done();
+      else clock.after(LEAVE_POLL_MS, poll);
+    };
+    poll();
+  }
+
+  close(): void {
+    this.#stage = 'closed';
+    this.#coordinator = null;
+    this.#timer?.cancel();
+  }
+
+  get #leaseMs(): number {
+    return LEASE_SHARE * this.#options.electionTimeoutMs;
+  }
+
+  /** The layout comes first: the lease vouches for it. */
+  #update(): void {
+    if (this.#cluster === null) return;
+    const { replica, lease } = this.#cluster;
+    const { clock, logger } = this.#ports;
+    for (const [group, { core }] of this.#running) {
+      const layout = this.#catalog.records.get(group)?.layout ?? null;
+      if (layout !== null && layout.epoch !== core.layout?.epoch) {
+        logger.info?.('Chain changed', { group, epoch: layout.epoch, order: idsOf(layout.order) });
+      }
+      if (layout !== null) core.setLayout(layout, replica.core.config.members, clock.now());
+      core.confirmLayout(lease.confirmedMs);
+      this.#host.schedule(group);
+    }
+  }
+
+  #reportSoon(): void {
+    if (this.#isReportDue || this.#catalog.records.size === 0) return;
+    this.#isReportDue = true;
+    this.#ports.clock.defer(() => {
+      this.#isReportDue = false;
+      this.#report();
+    });
+  }
+
+  #report(): void {
+    if (this.#stage === 'closed' || this.#catalog.records.size === 0) return;
+    const { clock, transport } = this.#ports;
+    const roundMs = this.#options.electionTimeoutMs / ROUNDS_PER_TIMEOUT;
+    this.#timer ??= clock.after(roundMs, () => this.#nextRound());
+    const reports = new Map<GroupId, ChainReport>();
+    for (const [group, { core, stalled }] of this.#running) {
+      const report = core.report();
+      const isWeak = report.isWeak || stalled >= STALLED_ROUNDS || this.#stage === 'leaving';
+      reports.set(group, { ...report, isWeak });
+      if (report.isRecovering) this.needLease(group);
+    }
+    const leader = this.#cluster?.replica.leadership.leader ?? null;
+    if (this.#coordinator !== null) {
+      this.#coordinator.onReports(this.#options.id, reports);
+      this.#coordinator.decide();
+    } else if (leader !== null) {
+      const note = { group: CLUSTER_GROUP, topic: TOPIC.chainReports };
+      transport.send(leader, { kind: 'note', ...note, body: encodeReports(reports) });
+    }
+  }
+
+  #nextRound(): void {
+    this.#timer = null;
+    for (const running of this.#running.values()) {
+      const { durable, isSettled } = running.core;
+      running.stalled = isSettled || durable !== running.durable ? 0 : running.stalled + 1;
+      running.durable = durable;
+    }
+    this.#coordinator?.nextRound();
+    this.#report();
+  }
+}

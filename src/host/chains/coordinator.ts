@@ -1,0 +1,122 @@
+import type { GroupId, Incarnation, NodeId } from '../../base/ids.ts';
+import type { ChainNode, Layout } from '../../chain/layout.ts';
+import { nextLayout } from '../../chain/reconfigure.ts';
+import type { ChainReport } from '../../chain/report.ts';
+import type { Member } from '../../raft/config.ts';
+import type { ChainCatalog, ChainRecord } from './record.ts';
+import type { Reports } from './reports.ts';
+
+/**
+ * Nodes report this often per election timeout. The coordinator measures time in these rounds, so
+ * a stall of its own does not make the other nodes look dead.
+ */
+export const ROUNDS_PER_TIMEOUT = 5;
+
+/** A node that its predecessor could not reach stays out of the chain for this many rounds. */
+const SUSPECT_ROUNDS = 3 * ROUNDS_PER_TIMEOUT;
+
+/** What the coordinator needs of its node. */
+export interface CoordinatorPort {
+  readonly catalog: () => ChainCatalog;
+  readonly cluster: () => readonly Member[];
+  /** True for this node, too. */
+  readonly isConnected: (node: ChainNode) => boolean;
+  /** For new chains. */
+  readonly leaseMs: number;
+}
+
+interface Watched {
+  /** The round in which the coordinator first saw the chain. */
+  readonly since: number;
+  suspects: readonly { readonly node: ChainNode; readonly until: number }[];
+}
+
+/**
+ * Repairs and extends the chains, for as long as this node leads the catalog. Everything that must
+ * survive is in the catalog: the next leader needs only one report from each node.
+ */
+export class Coordinator {
+  readonly #port: CoordinatorPort;
+  readonly #heard = new Map<NodeId, { readonly round: number; readonly reports: Reports }>();
+  readonly #watched = new Map<GroupId, Watched>();
+  #round = 0;
+  #isSaving = false;
+
+  constructor(port: CoordinatorPort) {
+    this.#port = port;
+  }
+
+  onReports(from: NodeId, reports: Reports): void {
+    this.#heard.set(from, { round: this.#round, reports });
+  }
+
+  onDisconnected(peer: NodeId): void {
+    this.#heard.delete(peer);
+  }
+
+  /** Starts the next round. A node that was silent for an election timeout counts as dead. */
+  nextRound(): void {
+    this.#round++;
+    for (const [id, { round }] of this.#heard) {
+      if (this.#round - round > ROUNDS_PER_TIMEOUT) this.#heard.delete(id);
+    }
+  }
+
+  /** Stores a new layout for each chain that needs one. */
+  decide(): void {
+    if (this.#isSaving) return;
+    const { records, save } = this.#port.catalog();
+    for (const group of this.#watched.keys()) if (!records.has(group)) this.#watched.delete(group);
+    const connected = this.#port.cluster().filter(this.#port.isConnected);
+    const layouts = new Map<GroupId, Layout>();
+    for (const [group, record] of records) {
+      const layout = this.#next(group, record, connected);
+      if (layout !== null) layouts.set(group, layout);
+    }
+    if (layouts.size === 0) return;
+    this.#isSaving = true;
+    save(layouts, () => {
+      this.#isSaving = false;
+    });
+  }
+
+  #next(group: GroupId, record: ChainRecord, connected: readonly Member[]): Layout | null {
+    const { layout, policy, maker } = record;
+    const watched = this.#watched.get(group) ?? { since: this.#round, suspects: [] };
+    this.#watched.set(group, watched);
+    const reports = new Map<Incarnation, ChainReport>();
+    for (const { id, incarnation } of connected) {
+      const report = this.#heard.get(id)?.reports.get(group);
+      if (report !== undefined) reports.set(incarnation, report);
+    }
+    // The chain or the coordinator is new: the first reports are still on their way.
+    const isEarly = this.#round - watched.since <= ROUNDS_PER_TIMEOUT;
+    if (isEarly && reports.size < connected.length) return null;
+    const until = this.#round + SUSPECT_ROUNDS;
+    const found = layout === null ? [] : unreachableIn(layout, reports);
+    watched.suspects = [
+      ...watched.suspects.filter((one) => one.until > this.#round && !found.includes(one.node)),
+      ...found.map((node) => ({ node, until })),
+    ];
+    return nextLayout(layout, {
+      key: String(group),
+      policy,
+      maker,
+      reports,
+      suspects: watched.suspects.map(({ node }) => node),
+      cluster: this.#port.cluster(),
+      leaseMs: this.#port.leaseMs,
+    });
+  }
+}
+
+/** The members that reach the coordinator, but do not answer their predecessor. */
+function unreachableIn(
+  { order, epoch }: Layout,
+  reports: ReadonlyMap<Incarnation, ChainReport>,
+): readonly ChainNode[] {
+  return order.filter(({ incarnation }, at) => {
+    const before = reports.get(order[at - 1]?.incarnation ?? '');
+    return reports.has(incarnation) && before?.epoch === epoch && before.isBlocked;
+  });
+}

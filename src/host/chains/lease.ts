@@ -1,0 +1,56 @@
+import type { Clock } from '../../base/clock.ts';
+import type { Index } from '../../raft/entry.ts';
+import type { Replica } from '../../replica/replica.ts';
+
+/** How long one renewal waits for the catalog. Reads that still wait then start the next one. */
+const RENEWAL_MS = 1000;
+
+/**
+ * The lease of a node, for all of its chains. A renewal is a linearizable read of the catalog: it
+ * proves that the node knows every layout that was stored before the read began. So the catalog
+ * keeps no list of leases, and a leader that was replaced cannot grant one.
+ */
+export class Lease {
+  /** When the newest successful renewal began. */
+  confirmedMs: number = Number.NEGATIVE_INFINITY;
+  readonly #clock: Clock;
+  readonly #catalog: Pick<Replica, 'read'>;
+  readonly #onRenewed: () => void;
+  /** The renewal under way; its index is null until the catalog's leader has confirmed it. */
+  #renewal: { readonly sinceMs: number; index: Index | null } | null = null;
+  #followed: Index = 0;
+  #neededMs: number = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: Clock, catalog: Pick<Replica, 'read'>, onRenewed: () => void) {
+    this.#clock = clock;
+    this.#catalog = catalog;
+    this.#onRenewed = onRenewed;
+  }
+
+  /** Renews the lease if half of `leaseMs` is over. A node without reads renews nothing. */
+  need(leaseMs: number): void {
+    this.#neededMs = Math.max(this.#neededMs, this.#clock.now() - leaseMs / 2);
+    this.#renew();
+  }
+
+  /** The chains have the layouts as of entry `index` of the catalog. */
+  onFollowed(index: Index): void {
+    this.#followed = index;
+    const renewal = this.#renewal;
+    if (renewal === null || renewal.index === null || renewal.index > index) return;
+    this.#renewal = null;
+    this.confirmedMs = renewal.sinceMs;
+    this.#onRenewed();
+    this.#renew();
+  }
+
+  #renew(): void {
+    if (this.#renewal !== null || this.confirmedMs >= this.#neededMs) return;
+    const sinceMs = this.#clock.now();
+    this.#renewal = { sinceMs, index: null };
+    this.#catalog.read(sinceMs + RENEWAL_MS, (outcome) => {
+      this.#renewal = outcome.kind === 'ready' ? { sinceMs, index: outcome.index } : null;
+      this.onFollowed(this.#followed);
+    });
+  }
+}

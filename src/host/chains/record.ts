@@ -1,0 +1,24 @@
+import type { ChainPolicy } from '../../base/chain-policy.ts';
+import type { GroupId, Incarnation } from '../../base/ids.ts';
+import type { Layout } from '../../chain/layout.ts';
+
+/** What the catalog says about a chain. */
+export interface ChainRecord {
+  readonly policy: ChainPolicy;
+  /** Null until the coordinator has chosen the first members. */
+  readonly layout: Layout | null;
+  /** The node that is making the database from a copy; or null. */
+  readonly maker: Incarnation | null;
+}
+
+/** The chains of a cluster, and the way to change them. */
+export interface ChainCatalog {
+  readonly records: ReadonlyMap<GroupId, ChainRecord>;
+  /** The records have every change up to this entry of the catalog's log. */
+  readonly index: number;
+  /**
+   * Stores each layout whose revision follows the stored one. Calls `done` when this node has the
+   * result, or when it has failed.
+   */
+  readonly save: (layouts: ReadonlyMap<GroupId, Layout>, done: () => void) => void;
+}

@@ -1,0 +1,51 @@
+import { ByteReader, ByteWriter } from '../../base/bytes.ts';
+import type { GroupId } from '../../base/ids.ts';
+import type { ChainReport } from '../../chain/report.ts';
+
+/** What one node says about each of its chains. */
+export type Reports = ReadonlyMap<GroupId, ChainReport>;
+
+/** A reader refuses every other version. It skips unknown flags, and bytes at a report's end. */
+const FORMAT = 1;
+
+/** The index is the number of the bit. */
+const FLAGS = [
+  'isRecovering',
+  'isWeak',
+  'needsEpoch',
+  'hasBegun',
+  'isCaughtUp',
+  'isBlocked',
+] as const;
+
+/** The next epoch is above every reported one, and must fit the journal's four bytes. */
+const EPOCH_MAX = 2 ** 31;
+
+/** The body of the note to the coordinator (docs/wire.md). */
+export function encodeReports(reports: Reports): Uint8Array {
+  const writer = new ByteWriter().u8(FORMAT);
+  for (const [group, report] of reports) {
+    const fields = new ByteWriter(32).varint(group).varint(report.epoch);
+    fields.varint(report.lastIndex).varint(report.lastEpoch);
+    fields.u8(FLAGS.reduce((bits, name, bit) => bits | (Number(report[name]) << bit), 0));
+    writer.blob(fields.view());
+  }
+  return writer.view();
+}
+
+/** The reports in such a body; null when it is malformed. */
+export function decodeReports(body: Uint8Array): Reports | null {
+  const reader = new ByteReader(body);
+  if (reader.u8() !== FORMAT) return null;
+  const reports = new Map<GroupId, ChainReport>();
+  while (reader.left > 0) {
+    const fields = new ByteReader(reader.blob());
+    const group = fields.varint();
+    const log = { epoch: fields.varint(), lastIndex: fields.varint(), lastEpoch: fields.varint() };
+    const bits = fields.u8();
+    if (reader.failed || fields.failed || log.epoch > EPOCH_MAX) return null;
+    const flags = Object.fromEntries(FLAGS.map((name, bit) => [name, ((bits >> bit) & 1) === 1]));
+    reports.set(group, { ...log, ...(flags as Record<(typeof FLAGS)[number], boolean>) });
+  }
+  return reports;
+}

@@ -1,0 +1,17 @@
+import type { Chain } from '../chain/chain.ts';
+import type { ChainMessage } from '../chain/message.ts';
+import type { Message } from '../raft/message.ts';
+import type { Raft } from '../raft/raft.ts';
+
+/** The protocol that orders the entries of a group. A replica uses what both have in common. */
+export type Core = Raft | Chain;
+
+/** A message between the cores of a group. */
+export type CoreMessage = Message | ChainMessage;
+
+/** Gives a message to a core. One of the other protocol is dropped. */
+export function deliver(core: Core, message: CoreMessage, now: number): void {
+  if ('epoch' in message) {
+    if (core.protocol === 'chain') core.step(message, now);
+  } else if (core.protocol === 'raft') core.step(message, now);
+}

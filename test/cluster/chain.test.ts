@@ -1,0 +1,161 @@
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+
+import type { ChainView } from '../../src/base/chain-policy.ts';
+import { workOf } from '../../src/catalog/ask.ts';
+import type { Database } from '../../src/db/database.ts';
+import { NO_BOUNDS, type ReadRequest } from '../../src/db/request.ts';
+import { TestCluster, until } from './nodes.ts';
+import { execute, rows } from './sql.ts';
+
+const MS = 20_000;
+const COUNT = 'SELECT count(*) FROM t';
+
+let cluster: TestCluster;
+
+const find = (at: number, name: string): Promise<Database> => cluster.node(at).databases.find(name);
+
+/** Waits until every running node knows that the chain has this order. */
+function ordered(name: string, order: string): Promise<ChainView> {
+  return until(`${name} to be ${order}`, () => {
+    const views = cluster.nodes
+      .filter((node) => node !== null)
+      .map(({ databases }) => databases.known().find((one) => one.name === name)?.chain);
+    return views.every((view) => view?.order.join(' ') === order) ? (views[0] ?? null) : null;
+  });
+}
+
+/** Makes a chain with one row in its table. */
+async function create(name: string, order: string, minimum = 0): Promise<Database> {
+  const chain = { order: order.split(' '), minimum };
+  await cluster.node(0).databases.create(name, MS, { protocol: 'chain', chain });
+  await ordered(name, order);
+  const database = await find(0, name);
+  await execute(database, ['CREATE TABLE t(x)', 'INSERT INTO t VALUES(random())']);
+  return database;
+}
+
+/** The node that answers a read, from 0 on. */
+async function servedBy(database: Database, more: Partial<ReadRequest> = {}): Promise<number> {
+  const request = { ...NO_BOUNDS, work: workOf([[COUNT]], false), timeoutMs: MS, forward: true };
+  const reply = await database.query({ ...request, level: 'weak', ...more });
+  return Number(reply.servedBy.at(-1));
+}
+
+async function assertEqual(database: Database, count: number): Promise<void> {
+  const { nodes } = await database.verify({ timeoutMs: MS, full: true });
+  assert.deepEqual(
+    nodes.map(({ error }) => error),
+    Array(count).fill(null),
+  );
+  assert.equal(new Set(nodes.map(({ hash }) => hash)).size, 1);
+}
+
+describe('a database on a chain', () => {
+  before(async () => {
+    cluster = await TestCluster.start(3, { trailingBytes: 0, electionTimeoutMs: 2000 });
+  });
+  after(() => cluster[Symbol.asyncDispose]());
+
+  test('every member takes writes, and answers strong reads from its own data', async () => {
+    await create('all', 'n2 n3 n1');
+    for (const at of [0, 1, 2]) {
+      const database = await find(at, 'all');
+      assert.deepEqual(await rows(database, COUNT), [[at + 1]]);
+      assert.equal(await servedBy(database), at);
+      assert.equal(await servedBy(database, { level: 'none', maxLag: 0 }), at);
+      assert.equal(await servedBy(database, { level: 'none', freshnessMs: 1 }), at);
+      assert.equal(await servedBy(database, { level: 'strong' }), 1);
+      await execute(database, ['INSERT INTO t VALUES(random())']);
+      assert.ok((cluster.node(at).databases.report()?.measures.chainReads.clean ?? 0) > 0);
+    }
+    await assertEqual(await find(0, 'all'), 3);
+  });
+
+  test('a node joins as head, in the middle and as tail; outside, it asks a member', async () => {
+    const database = await create('moving', 'n2 n3');
+    for (const [round, order] of ['n1 n2 n3', 'n2 n1 n3', 'n2 n3 n1'].entries()) {
+      assert.notEqual(await servedBy(database, { level: 'none' }), 0);
+      await assert.rejects(servedBy(database, { forward: false }), /not a member.*n2, n3/);
+      await execute(database, ['INSERT INTO t VALUES(random())']);
+      await assertEqual(database, 2);
+      // The joining node needs a copy.
+      await (await find(2, 'moving')).compact();
+      for (const next of [order, 'n2 n3']) {
+        const chain = { order: next.split(' ') };
+        await cluster.node(0).databases.configure('moving', { chain }, MS);
+        await ordered('moving', next);
+        assert.deepEqual(await rows(database, COUNT), [[round + 2]]);
+        assert.equal((await servedBy(database)) === 0, next === order);
+      }
+    }
+  });
+
+  test('it can be forked, renamed, dropped, and change its protocol', async () => {
+    const { databases } = cluster.node(1);
+    await create('old', 'n1 n2 n3');
+    await databases.fork('old', 'fork');
+    await databases.rename('old', 'new', MS);
+    await ordered('new', 'n1 n2 n3');
+    await databases.configure('new', { protocol: 'raft' }, MS);
+    await databases.configure('main', { protocol: 'chain', chain: { order: ['n3', 'n1'] } }, MS);
+    await ordered('main', 'n3 n1');
+    await execute(databases.main, ['CREATE TABLE t(x)', 'INSERT INTO t VALUES(1)']);
+    for (const name of ['fork', 'new', 'main']) {
+      assert.deepEqual(await rows(await find(2, name), COUNT), [[1]]);
+    }
+    await databases.drop('fork', MS);
+    await assert.rejects(databases.find('fork'), { code: 'unknown-database' });
+  });
+
+  test('unknown nodes, zones and epochs, and versions that do not exist are errors', async () => {
+    const database = await create('strict', 'n1 n2');
+    const set = (chain: unknown): Promise<unknown> =>
+      cluster.node(0).databases.configure('strict', { chain }, MS);
+    await assert.rejects(set({ order: ['n9'] }), /no node "n9".*"n1"/);
+    await assert.rejects(set({ order: ['n1', 'n1'] }), /different names/);
+    await assert.rejects(set({ zones: ['mars:2'] }), /no zone "mars"/);
+    await assert.rejects(set({ restartEpoch: 99 }), /is in epoch \d+, not 99/);
+    await assert.rejects(servedBy(database, { minIndex: 999, timeoutMs: 50 }), /not 999/);
+    await assert.rejects(database.transferLeadership('n2', MS), /set its order/);
+  });
+
+  test('below its minimum it refuses writes, and goes on when the node is back', async () => {
+    const database = await create('pair', 'n1 n3');
+    await cluster.stop(2);
+    await ordered('pair', 'n1');
+    await assert.rejects(execute(database, ['DELETE FROM t']), { code: 'unavailable' });
+    assert.deepEqual(await rows(database, COUNT), [[1]]);
+    await cluster.open(2);
+    await ordered('pair', 'n1 n3');
+    await execute(database, ['DELETE FROM t']);
+    await assertEqual(database, 2);
+  });
+
+  test('order, epoch and data outlive a restart of all nodes', async () => {
+    await create('kept', 'n3 n1 n2');
+    const { epoch } = await ordered('kept', 'n3 n1 n2');
+    await Promise.all([0, 1, 2].map((at) => cluster.stop(at)));
+    await Promise.all([0, 1, 2].map((at) => cluster.open(at)));
+    await until(
+      'a later epoch',
+      async () => (await ordered('kept', 'n3 n1 n2')).epoch > epoch || null,
+    );
+    assert.deepEqual(await rows(await find(1, 'kept'), COUNT), [[1]]);
+  });
+
+  test('without its last member it waits, until an operator accepts the loss', async () => {
+    const database = await create('last', 'n3 n1', 1);
+    const { databases } = cluster.node(0);
+    await databases.configure('last', { chain: { order: ['n3'] } }, MS);
+    const { epoch } = await ordered('last', 'n3');
+    await execute(database, ['INSERT INTO t VALUES(2)']);
+    await cluster.stop(2);
+    await databases.configure('last', { chain: { order: ['n2', 'n1'] } }, MS);
+    await assert.rejects(servedBy(database, { timeoutMs: 500 }), { code: 'no-data' });
+    await databases.configure('last', { chain: { restartEpoch: epoch } }, MS);
+    await databases.main.remove('n3', MS);
+    await ordered('last', 'n2 n1');
+    assert.deepEqual(await rows(await find(1, 'last'), COUNT), [[1]]);
+  });
+});
