@@ -17,7 +17,7 @@ export type ExecutedLog = Pick<Truth, 'commit' | 'executedAt'>;
 /** Judges a history against the log; returns the state at its end. */
 export function requireWitness(history: History, log: ExecutedLog): Model {
   const answered = history.records.filter(({ outcome }) => outcome === 'ok');
-  requireRealTime(answered);
+  requireRealTime(answered, log);
   const reads = new Map<Index, Record[]>();
   const writes = new Map<number, Record>();
   for (const record of answered) {
@@ -59,7 +59,7 @@ function requireResult(record: Record, index: Index, expected: OpResult): void {
 }
 
 /** What returned before something else was called comes before it in the log. */
-function requireRealTime(answered: readonly Record[]): void {
+function requireRealTime(answered: readonly Record[], log: ExecutedLog): void {
   const strong = answered.filter(({ level }) => level !== 'none' && level !== 'weak');
   const calls = [...strong].sort((left, right) => left.calledAt - right.calledAt);
   const returns = [...strong].sort((left, right) => left.returnedAt - right.returnedAt);
@@ -75,6 +75,15 @@ function requireRealTime(answered: readonly Record[]): void {
     // A write that changed nothing may have no entry of its own.
     const mustExceed = record.level === 'write' && record.result !== false;
     if (record.index > highest.index || (!mustExceed && record.index === highest.index)) continue;
+    // A clean read on a chain does not wait for the first entry of an epoch, which changes nothing.
+    let { index } = record;
+    while (
+      record.level !== 'write' &&
+      index < highest.index &&
+      log.executedAt(index + 1).length === 0
+    )
+      index++;
+    if (!mustExceed && index === highest.index) continue;
     throw new Violation(
       'I10',
       `Witness: client ${record.client}'s ${record.op.kind} (${record.level}) called at ` +

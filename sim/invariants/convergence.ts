@@ -105,7 +105,7 @@ function isUnavailable({ seats, chain }: SimulatedGroup): boolean {
     const main = seats[0]?.node.seats[0]?.group;
     const { complete = [], order = [], joining = [], minimum = 0 } = chain.newest ?? {};
     const running = seats.filter(({ node, life }) => !node.retired && life !== null);
-    const whole = running.filter(({ watched }) => !watched.tainted);
+    const whole = running.filter(({ watched }) => !watched.tainted && !watched.damaged);
     const count = (nodes: readonly ChainNode[], among: readonly Seat[]): number =>
       nodes.filter(({ id }) => among.some((seat) => seat.id === id)).length;
     const isStopped =

@@ -44,14 +44,16 @@ export function nextLayout(stored: Layout | null, situation: Situation): Layout 
   const order = nextOrder(before, { wanted, healthy, minimum }, situation);
   // The last serving node rule: the chain waits for a node that has every committed entry.
   if (order === null) return null;
-  const epochs = [...reports.values()].map(({ epoch, needsEpoch }) => epoch + Number(needsEpoch));
+  const all = [...reports.values()];
   const isNew =
     !isEqual([order, minimum], [before.order, before.minimum]) ||
-    epochs.some((epoch) => epoch > before.epoch);
+    all.some(
+      ({ epoch, needsEpoch }) => epoch > before.epoch || (needsEpoch && epoch === before.epoch),
+    );
   const isOutside = (node: ChainNode): boolean => !includes(order, node);
   const next: Layout = {
     ...before,
-    epoch: isNew ? Math.max(before.epoch, ...epochs) + 1 : before.epoch,
+    epoch: isNew ? Math.max(before.epoch, ...all.map(({ epoch }) => epoch)) + 1 : before.epoch,
     order,
     joining: wanted.filter(isOutside),
     // A short chain commits nothing, so the nodes that have left it stay complete.

@@ -203,7 +203,7 @@ function makeMachines(
   return new Machines(async (group, isSettled) => {
     return openMachine(group, {
       ...parts,
-      directory: parts.directory.databasePath(group),
+      directory: parts.directory.claimDatabase(group),
       isSettled,
     });
   });

@@ -144,6 +144,24 @@ export class DataDirectory {
     return directory;
   }
 
+  /**
+   * The same, to open the database. An empty file in the directory names its group and its node.
+   *
+   * @throws {QuorliteError} `configuration` when the directory was copied here from elsewhere
+   */
+  claimDatabase(group: GroupId): string {
+    const directory = this.databasePath(group);
+    const own = `owner-${group}-${this.incarnation}`;
+    const owners = this.#disk.list(directory).filter((name) => name.startsWith('owner-'));
+    if (owners.length === 0) this.#disk.open(`${directory}/${own}`, 'create').close();
+    if (owners.every((name) => name === own)) return directory;
+    throw new QuorliteError(
+      'configuration',
+      `Cannot open ${directory}: it belongs to another database or node. Put the original back, ` +
+        'or move this directory away so that the node copies the database from the others',
+    );
+  }
+
   /** Numbers of the groups that have a directory. */
   get groups(): readonly GroupId[] {
     return this.#disk.list(`${this.path}/databases`).map(Number).filter(Number.isSafeInteger);
