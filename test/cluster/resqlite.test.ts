@@ -9,6 +9,7 @@ import { after, before, test } from 'node:test';
 
 import { findFreePorts } from '../../src/cli/ports.ts';
 import { ResqliteClient } from '../../src/resqlite/client.ts';
+import { ReflectionClient } from '../grpc/reflection-client.ts';
 import { until } from './nodes.ts';
 import { Program, runProgram } from './program.ts';
 
@@ -68,6 +69,13 @@ test("the session of ReSqlite's README works when the leader is killed in the mi
     '',
   ]);
   assert.equal(code, 1);
+});
+
+test('a generic gRPC client finds and calls the service on the port that peers share', async () => {
+  using generic = new ReflectionClient(await findLeader());
+  const query = 'select name from students where id = 1';
+  const [answer] = await generic.call('proto_raft.Raft/ClientCommand', { query });
+  assert.equal(answer?.['queryResponse'], 'John\n');
 });
 
 test('2,000 random statements leave equal files, while a node is killed and replaced', async () => {
@@ -132,11 +140,12 @@ function roleOf(address: string): string | undefined {
     ?.at(-1);
 }
 
+function findLeader(): Promise<string> {
+  return until('a leader', () => founders.find((one) => roleOf(one) === 'leader') ?? null);
+}
+
 async function killLeader(): Promise<string> {
-  const leader = await until(
-    'a leader',
-    () => founders.find((one) => roleOf(one) === 'leader') ?? null,
-  );
+  const leader = await findLeader();
   await nodes.get(leader)?.[Symbol.asyncDispose]();
   nodes.delete(leader);
   return leader;

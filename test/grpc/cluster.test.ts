@@ -5,6 +5,7 @@ import { promisify } from 'node:util';
 
 import { status } from '@grpc/grpc-js';
 
+import { ReplicatedDatabase } from '../../src/db/replicated-database.ts';
 import { until } from '../cluster/nodes.ts';
 import { LibraryCluster } from '../library/nodes.ts';
 import { dialog, METHOD, one } from './calls.ts';
@@ -52,6 +53,26 @@ async function script(args: readonly string[], input = ''): Promise<string> {
 async function read(query: string): Promise<unknown> {
   return (await leader.call(METHOD.command, { query }))[0]?.['queryResponse'];
 }
+
+test('acknowledge and max_lag reach the database', async ({ mock }) => {
+  const writes = mock.method(ReplicatedDatabase.prototype, 'execute').mock;
+  const reads = mock.method(ReplicatedDatabase.prototype, 'query').mock;
+  const statement = { sql: 'PRAGMA user_version = 0' };
+  await leader.call(METHOD.execute, { statement, acknowledge: 'head' });
+  await leader.call(METHOD.batch, { statements: [statement], acknowledge: 'tail' });
+  await leader.call(METHOD.transaction, { ...one('COMMIT'), acknowledge: 'head' });
+  assert.deepEqual(
+    writes.calls.map((call) => call.arguments[0].acknowledge),
+    ['head', 'tail', 'head', 'head'],
+  );
+  await assert.rejects(leader.call(METHOD.execute, { statement, acknowledge: 'all' }), {
+    code: status.INVALID_ARGUMENT,
+  });
+  for (const lag of [0, undefined, 7]) {
+    await leader.call(METHOD.query, { ...one('SELECT 1'), allow_stale: true, max_lag: lag });
+    assert.equal(reads.calls.at(-1)?.arguments[0].maxLag, lag);
+  }
+});
 
 test("a reflection client lists services and makes the calls of ReSqlite's README", async () => {
   const services =

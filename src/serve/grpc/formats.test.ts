@@ -21,6 +21,10 @@ const GOLDEN: readonly (readonly [type: string, message: object, hex: string])[]
   ],
   ['proto_resqlite.SqlCommandRequest', { dbName: 'a', query: 'b' }, '0a0161 120162'],
   ['proto_resqlite.SqlCommandResponse', { response: 'a' }, '0a0161'],
+  ['quorlite.v1.ExecuteRequest', { acknowledge: 'a' }, '120161'],
+  ['quorlite.v1.BatchRequest', { acknowledge: 'a' }, '1a0161'],
+  ['quorlite.v1.TransactionRequest', { acknowledge: 'a' }, '1a0161'],
+  ['quorlite.v1.QueryRequest', { max_lag: 0 }, '2800'],
   ['grpc.health.v1.HealthCheckResponse', { status: 'NOT_SERVING' }, '0802'],
   [
     'quorlite.v1.Row',

@@ -8,7 +8,7 @@ import type { ServiceName } from '../../grpc/proto.ts';
 import { PieceReader } from '../../result/typed-reader.ts';
 import { checkReadsAll, Follower } from '../changes/follower.ts';
 import { checkPermissions } from '../gate.ts';
-import { Stream } from '../hrana/stream.ts';
+import { Stream, type StreamOptions } from '../hrana/stream.ts';
 import { openCall, readOf, runOn, type ServiceParts, whenEnded } from './call.ts';
 import { encodeResults, encodeRows } from './encode.ts';
 import { streaming, unary } from './handlers.ts';
@@ -19,12 +19,20 @@ export const SQL_SERVICE: ServiceName = { file: 'quorlite/v1/sql.proto', name: '
 
 interface ExecuteRequest {
   readonly statement: StatementMessage | null;
+  readonly acknowledge: string;
 }
 
-interface QueryRequest extends ExecuteRequest {
+interface BatchRequest {
+  readonly statements: readonly StatementMessage[];
+  readonly atomic: boolean;
+  readonly acknowledge: string;
+}
+
+interface QueryRequest extends Pick<ExecuteRequest, 'statement'> {
   readonly allow_stale: boolean;
   readonly max_staleness_ms: number;
   readonly min_index: string;
+  readonly max_lag?: string;
 }
 
 interface TransactionRequest extends ExecuteRequest {
@@ -49,7 +57,7 @@ async function execute(
 ): Promise<object> {
   const opened = await openCall(parts, call);
   checkPermissions(await opened.access(), ['execute'], opened.name);
-  const stream = new Stream(opened);
+  const stream = streamOf(opened, call.request.acknowledge);
   const results = await runOn(stream, [statementOf(call.request.statement)]);
   return encodeResults([succeeded(results)], stream.seen.index);
 }
@@ -65,6 +73,7 @@ async function* query(
     level: request.allow_stale ? 'none' : 'linearizable',
     freshnessMs: request.max_staleness_ms,
     minIndex: Number(request.min_index),
+    maxLag: request.max_lag === undefined ? undefined : Number(request.max_lag),
   };
   const counted = (asked: ReadRequest): Promise<Reply> =>
     parts.inFlight.run(() => opened.database.query(asked));
@@ -78,12 +87,12 @@ async function* query(
 
 async function batch(
   parts: ServiceParts,
-  call: ServerUnaryCall<{ statements: readonly StatementMessage[]; atomic: boolean }, object>,
+  call: ServerUnaryCall<BatchRequest, object>,
 ): Promise<object> {
   const { statements, atomic: isAtomic } = call.request;
   if (statements.length === 0)
     throw new QuorliteError('invalid-request', 'the batch has no statements');
-  const stream = new Stream(await openCall(parts, call));
+  const stream = streamOf(await openCall(parts, call), call.request.acknowledge);
   const results = await runOn(stream, statements.map(statementOf), { isAtomic });
   if (isAtomic) succeeded(results);
   return encodeResults(results, stream.seen.index);
@@ -98,14 +107,15 @@ async function* transaction(
     const text = 'Transaction takes no idempotency-key: use Batch with atomic';
     throw new QuorliteError('invalid-request', text);
   }
-  const stream = new Stream(opened);
+  let stream: Stream | undefined;
   const open = { mayStayOpen: true };
   // A destroyed call could not send its status.
   const requests = call.iterator({ destroyOnReturn: false }) as AsyncIterable<TransactionRequest>;
   try {
     for await (const request of requests) {
       const statement = statementOf(request.statement);
-      if (stream.transaction === null) {
+      if (stream === undefined) {
+        stream = streamOf(opened, request.acknowledge);
         const sql = request.read_only ? 'BEGIN READONLY' : 'BEGIN IMMEDIATE';
         succeeded(await runOn(stream, [{ sql, positional: [], named: [] }], open));
       }
@@ -116,7 +126,7 @@ async function* transaction(
     const text = 'the call ended without COMMIT: the transaction is rolled back';
     throw new QuorliteError('transaction-ended', text);
   } finally {
-    stream.close();
+    stream?.close();
   }
 }
 
@@ -142,4 +152,11 @@ async function* changes(
     stopping.removeEventListener('abort', leave);
   }
   stopping.throwIfAborted();
+}
+
+function streamOf(opened: StreamOptions, acknowledge: string): Stream {
+  if (acknowledge === '') return new Stream(opened);
+  if (acknowledge !== 'head' && acknowledge !== 'tail')
+    throw new QuorliteError('invalid-request', 'acknowledge is not one of head, tail');
+  return new Stream({ ...opened, read: { ...opened.read, acknowledge } });
 }
