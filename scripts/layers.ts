@@ -34,7 +34,8 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   tls: { imports: ['base'] },
   // Loads the gRPC packages, so other layers import it only when gRPC is asked for.
   grpc: { imports: ['base'] },
-  peer: { imports: ['base', 'raft', 'chain', 'tls'] },
+  // One transport reads its `.proto` file (`grpc`). `library` and `cli` choose the transport.
+  peer: { imports: ['base', 'raft', 'chain', 'tls', 'grpc'] },
   // Writers of results read rows from the engine's heap through an interface of `result`.
   engine: { imports: ['base', 'result'] },
   // Page versions are files to SQLite (`engine`), and end up on the disk (`storage`).
@@ -152,6 +153,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'sinks',
       'sidecar',
       'tls',
+      'peer',
     ],
   },
   client: { imports: ['base', 'trace', 'command', 'changes', 'api'] },
@@ -177,6 +179,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'changes',
       'sql',
       'tls',
+      'peer',
       'access',
       'catalog',
       'serve',

@@ -2,6 +2,7 @@ import type { Address, NodeId } from '../base/ids.ts';
 import type { Logger } from '../base/logger.ts';
 import type { WayIn } from '../host/founding.ts';
 import type { Participation } from '../host/participation.ts';
+import type { TransportFactory, TransportName } from '../peer/transports.ts';
 import type { PersistOptions } from '../replica/compaction.ts';
 import type { PeerTls } from '../tls/peers.ts';
 import type { ShowChanges } from './changes.ts';
@@ -43,6 +44,8 @@ export interface NodeOptions extends Participation {
   readonly clusterSecret: string | null;
   /** Between nodes; null: connections are not encrypted. */
   readonly peerTls: PeerTls | null;
+  /** Between nodes; missing: `tcp`. */
+  readonly transport?: TransportName | TransportFactory;
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
   /** Threads for reads that take long; they start when needed. */

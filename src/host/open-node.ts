@@ -5,8 +5,8 @@ import type { Logger } from '../base/logger.ts';
 import type { Random } from '../base/prng.ts';
 import { Undo } from '../base/undo.ts';
 import { Calls } from '../peer/calls.ts';
-import { type TcpOptions, TcpTransport } from '../peer/tcp.ts';
 import type { Hello, Transport } from '../peer/transport.ts';
+import { loadTransport, type TransportFactory, type TransportName } from '../peer/transports.ts';
 import type { PersistOptions } from '../replica/compaction.ts';
 import type { Machine } from '../replica/machine.ts';
 import type { DataDirectory } from '../storage/directory.ts';
@@ -58,6 +58,8 @@ export interface OpenNodeOptions extends Participation {
   readonly initialData: InitialData | null;
   readonly clusterSecret: string | null;
   readonly peerTls: PeerTls | null;
+  /** Missing: `tcp`. */
+  readonly transport?: TransportName | TransportFactory;
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
   readonly sleepAfterMs: number;
@@ -82,8 +84,7 @@ export interface SystemPorts {
   readonly random: Random;
   /** Its owner ensures that only one node uses a directory: no lock is taken. */
   readonly disk: Disk;
-  /** `address`: where it listens, when that is known only after its start. */
-  readonly transport: (options: TcpOptions) => Transport & { readonly address?: Address };
+  readonly transport: TransportFactory;
 }
 
 /** Where the database of a group is. */
@@ -145,7 +146,7 @@ async function open(options: OpenNodeOptions, undo: Undo): Promise<OpenedNode> {
   undo.defer(() => snapshots.close());
   const machines = makeMachines(options, { directory, disk, clock });
   undo.defer(() => machines.closeAll());
-  const transport = makeTransport(options, storage, { ...time, founders: way.founders });
+  const transport = await makeTransport(options, storage, { ...time, founders: way.founders });
   undo.defer(() => transport.close());
   const calls = new Calls({ transport, ...time });
   undo.defer(() => calls.close());
@@ -360,13 +361,14 @@ function openLockedStorage(
   return storage;
 }
 
-function makeTransport(
+async function makeTransport(
   options: OpenNodeOptions,
   storage: NodeStorage,
   parts: { readonly clock: Clock; readonly random: Random; readonly founders: string },
-): ReturnType<SystemPorts['transport']> {
+): Promise<ReturnType<TransportFactory>> {
   const { clientAddress, version, entryFormat, role, zone } = options;
-  const make = options.ports?.transport ?? ((all) => new TcpTransport(all));
+  const wanted = options.ports?.transport ?? options.transport ?? 'tcp';
+  const make = typeof wanted === 'function' ? wanted : await loadTransport(wanted);
   return make({
     ...parts,
     listen: options.peerAddress,

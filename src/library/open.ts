@@ -11,6 +11,7 @@ import { type Logger, silentLogger } from '../base/logger.ts';
 import type { Role } from '../base/role.ts';
 import { MAIN } from '../catalog/names.ts';
 import type { DiscoveryMode } from '../discovery/discovery.ts';
+import type { TransportFactory, TransportName } from '../peer/transports.ts';
 import { DEFAULT_HTTP_LIMITS, DEFAULT_WRITE_QUEUE } from '../serve/server.ts';
 import {
   completeTls,
@@ -59,6 +60,11 @@ export interface OpenOptions extends Partial<Defaults> {
    * are not encrypted. See docs/tls.md.
    */
   readonly tls?: TlsOptions<PeerTlsSettings>;
+  /**
+   * How nodes connect to each other, the same on all: `tcp` (default), `websocket`, `grpc`, or a
+   * function that makes your own. See docs/transports.md.
+   */
+  readonly transport?: TransportName | TransportFactory;
   /** The permanent name of this node. Default: the address that others are told. */
   readonly id?: string;
 

@@ -26,6 +26,7 @@ import {
   encodeRefusal,
   encodeWelcome,
 } from './handshake.ts';
+import { TunnelStream } from './tunnel.ts';
 
 /** Hands over a connection whose handshake is complete; its owner must be set before it returns. */
 export type OnAccepted = (connection: Connection, identity: Identity) => void;
@@ -54,7 +55,8 @@ export class Acceptor {
   constructor(context: PeerContext, onAccepted: OnAccepted, onHttp2?: OnHttp2) {
     this.#context = context;
     this.#onAccepted = onAccepted;
-    this.#tls = context.tls?.acceptor(context.limits.handshakeTimeoutMs) ?? null;
+    this.#tls =
+      context.tls?.acceptor(context.limits.handshakeTimeoutMs, context.tunnel?.protocols) ?? null;
     this.#server = createServer((socket) => {
       const isFull = this.#guests.size + this.#securing.size >= context.limits.handshakesMax;
       if (isFull) this.#dismissFirst();
@@ -186,14 +188,17 @@ class Guest implements ConnectionOwner {
     this.#leave = leave;
     this.#problem = problem;
     this.#remote = `${socket.remoteAddress}:${socket.remotePort}`;
-    const { limits } = context;
+    const { limits, tunnel } = context;
+    socket.setNoDelay(true);
+    const stream = tunnel && new TunnelStream(socket);
     this.#connection = new Connection({
-      socket,
+      socket: stream ?? socket,
       owner: this,
       outboxBytesMax: limits.controlBytesMax,
       frameBytesMax: limits.frameBytesMax,
     });
     this.#timer = context.clock.after(limits.handshakeTimeoutMs, () => this.dismiss());
+    if (stream !== null) tunnel?.accept(socket, stream);
   }
 
   /** Closes without a word. */
@@ -267,11 +272,10 @@ class Guest implements ConnectionOwner {
     this.#part(encodeRefusal(refusal, this.#hello, this.#transcript, secret), refusal.reason);
   }
 
-  /** The timer stays: it ends a socket that does not take our last words. */
+  /** Until it is closed, the socket counts as a handshake and its timer runs. */
   #part(lastWords: Uint8Array, reason: string): void {
     this.#context.logger.debug?.('peer turned away', { remote: this.#remote, reason });
-    this.#connection.closeAfter(lastWords, () => this.#timer.cancel());
-    this.#leave(null, null);
+    this.#connection.closeAfter(lastWords, () => this.#done());
   }
 
   #done(): void {

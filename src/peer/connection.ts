@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 
 import { connectionProblem } from '../tls/problem.ts';
 import { type Frame, FrameReader } from './frame.ts';
@@ -11,18 +12,20 @@ import {
 } from './handshake.ts';
 import { Outbox } from './outbox.ts';
 import type { Channel } from './transport.ts';
+import { TunnelRefusal, type TunnelStream } from './tunnel.ts';
 
 /** What a connection tells whoever owns it at the time. Never after `onEnd`, which comes once. */
 export interface ConnectionOwner {
   /** The first bytes; null when they cannot be a preamble. */
   onPreamble(connection: Connection, bytes: Uint8Array | null): void;
   onFrame(connection: Connection, frame: Frame): void;
-  onEnd(connection: Connection, reason: string): void;
+  /** `isRefusal`: the other side uses another transport. */
+  onEnd(connection: Connection, reason: string, isRefusal: boolean): void;
 }
 
 /** How a connection is made. */
 export interface ConnectionOptions {
-  readonly socket: Socket;
+  readonly socket: Socket | TunnelStream;
   readonly owner: ConnectionOwner;
   readonly outboxBytesMax: number;
   /** Of frames after the handshake. */
@@ -39,7 +42,7 @@ export class Connection {
   channel: Channel = 'control';
   readonly outbox: Outbox;
 
-  readonly #socket: Socket;
+  readonly #socket: Duplex & Pick<Socket, 'destroySoon'>;
   readonly #reader = new FrameReader(HANDSHAKE_BYTES_MAX);
   readonly #frameBytesMax: number;
   /** The preamble while it is incomplete; null after it. */
@@ -54,12 +57,13 @@ export class Connection {
     this.#socket = socket;
     this.#frameBytesMax = frameBytesMax;
     this.outbox = new Outbox(socket, outboxBytesMax);
-    socket.setNoDelay(true);
-    socket.on('data', (chunk: Buffer) => this.#onData(chunk));
+    this.#socket.on('data', (chunk: Buffer) => this.#onData(chunk));
     // A dead process is noticed by the first of these; `close` alone can wait for queued bytes.
-    socket.on('end', () => this.#end('the other side closed it'));
-    socket.on('error', (error) => this.#end(connectionProblem(error)));
-    socket.on('close', () => this.#end('it was closed'));
+    this.#socket.on('end', () => this.#end('the other side closed it'));
+    this.#socket.on('error', (error) =>
+      this.#end(connectionProblem(error), error instanceof TunnelRefusal),
+    );
+    this.#socket.on('close', () => this.#end('it was closed'));
   }
 
   get ended(): boolean {
@@ -115,10 +119,10 @@ export class Connection {
     return nowMs - this.#heardAtMs >= silenceMsMax;
   }
 
-  #end(reason: string): void {
+  #end(reason: string, isRefusal = false): void {
     if (this.#ended) return;
     this.close();
-    this.owner.onEnd(this, reason);
+    this.owner.onEnd(this, reason, isRefusal);
   }
 
   #onData(chunk: Buffer): void {

@@ -7,6 +7,7 @@ import type { PeerTls } from '../tls/peers.ts';
 import { type Identity, type Preamble, PROTOCOL_VERSION, encodePreamble } from './handshake.ts';
 import type { PeerLimits } from './limits.ts';
 import type { Channel, Hello } from './transport.ts';
+import type { Tunnel } from './tunnel.ts';
 
 /** What every connection of a node is made with. */
 export interface PeerContext {
@@ -18,6 +19,8 @@ export interface PeerContext {
   readonly secret: string | null;
   /** Below everything else; null: connections are not encrypted. */
   readonly tls: PeerTls | null;
+  /** Above TLS; null: the handshake and frames go directly on the socket. */
+  readonly tunnel: Tunnel | null;
   /** This life of this node. */
   readonly session: string;
   /** What this node says of itself now. */

@@ -24,6 +24,7 @@ import {
   encodeSignal,
 } from './handshake.ts';
 import type { Channel } from './transport.ts';
+import { SAME_TRANSPORT, TunnelStream } from './tunnel.ts';
 
 /** What a link tells the transport. */
 export interface LinkEvents {
@@ -125,7 +126,8 @@ export class Link implements ConnectionOwner {
   onPreamble(connection: Connection, bytes: Uint8Array | null): void {
     const theirs = bytes && decodePreamble(bytes);
     if (bytes === null || theirs === null) {
-      this.#refused('something that is not a quorlite node answers there, or one that uses TLS');
+      const text = 'something that is not a quorlite node answers there, or one that uses TLS';
+      this.#refused(`${text} or another peer transport; ${SAME_TRANSPORT}`);
       return;
     }
     const problem = preambleProblem(this.#context, theirs);
@@ -153,8 +155,9 @@ export class Link implements ConnectionOwner {
     else this.#onWelcome(connection, frame, this.#handshake);
   }
 
-  onEnd(_connection: Connection, reason: string): void {
-    this.#failed(reason, 'soon');
+  onEnd(_connection: Connection, reason: string, isRefusal: boolean): void {
+    if (isRefusal && !this.#open) this.#refused(reason);
+    else this.#failed(reason, 'soon');
   }
 
   #onWelcome(
@@ -203,12 +206,14 @@ export class Link implements ConnectionOwner {
   }
 
   #dial(channel: Channel): void {
-    const { limits, tls } = this.#context;
+    const { limits, tls, tunnel } = this.#context;
     const { at } = this.target;
-    const secure = tls?.dial(at) ?? null;
-    const socket: Socket = secure ?? connect({ ...at, noDelay: true });
+    const secure = tls?.dial(at, tunnel?.protocols) ?? null;
+    const socket: Socket = secure ?? connect(at);
+    socket.setNoDelay(true);
+    const stream = tunnel && new TunnelStream(socket);
     const connection = new Connection({
-      socket,
+      socket: stream ?? socket,
       owner: this,
       outboxBytesMax: channel === 'control' ? limits.controlBytesMax : limits.bulkBytesMax,
       frameBytesMax: limits.frameBytesMax,
@@ -220,17 +225,21 @@ export class Link implements ConnectionOwner {
     const transcript = { dialler: preamble, acceptor: new Uint8Array(0) };
     this.#handshake = { channel, transcript, hello: new Uint8Array(0) };
     this.#wait(limits.connectTimeoutMs, () => this.#failed('connecting took too long', 'soon'));
+    const begin = (): void => {
+      if (stream !== null) tunnel?.dial(socket, stream, authorityOf(this.target.address));
+      connection.say(preamble);
+    };
     socket.once('connect', () => {
       if (connection.ended) return;
       this.#wait(limits.handshakeTimeoutMs, () =>
         this.#failed('the handshake took too long', 'soon'),
       );
-      if (secure === null) connection.say(preamble);
+      if (secure === null) begin();
     });
     secure?.once('secureConnect', () => {
       if (connection.ended) return;
       const problem = tls?.problem(secure, at) ?? null;
-      if (problem === null) connection.say(preamble);
+      if (problem === null) begin();
       else this.#distrusted(problem);
     });
   }
@@ -298,4 +307,9 @@ export class Link implements ConnectionOwner {
     this.#timer?.cancel();
     this.#timer = this.#context.clock.after(delayMs, then);
   }
+}
+
+/** The address in ASCII, which an HTTP header needs. */
+function authorityOf(address: Address): Address {
+  return URL.parse(`http://${address}`)?.host ?? 'unknown';
 }

@@ -1,4 +1,4 @@
-import type { Socket } from 'node:net';
+import type { Writable } from 'node:stream';
 
 import { ByteWriter, NO_BYTES } from '../base/bytes.ts';
 
@@ -14,7 +14,7 @@ const WRITE_BYTES_MAX = 1024 * 1024;
  * it returns unless the socket is backed up; while it is, what is new gathers for the next write.
  */
 export class Outbox {
-  readonly #socket: Socket;
+  readonly #socket: Writable;
   readonly #bytesMax: number;
   #writer = new ByteWriter(FIRST_BYTES);
   #capacity = FIRST_BYTES;
@@ -25,7 +25,7 @@ export class Outbox {
   /** The write that the kernel did not take at once; 0 when there is none. */
   #unfinished = 0;
 
-  constructor(socket: Socket, bytesMax: number) {
+  constructor(socket: Writable, bytesMax: number) {
     this.#socket = socket;
     this.#bytesMax = bytesMax;
   }

@@ -2,6 +2,7 @@ import { type Server, type Socket, connect, createServer } from 'node:net';
 
 import { formatAddress, parseAddress } from '../base/address.ts';
 import type { Address } from '../base/ids.ts';
+import { helloOf, join, type Recorder, type Stage } from './transport.suite.ts';
 
 /** The two sockets of one connection through a proxy. */
 interface Ends {
@@ -94,4 +95,17 @@ export class Proxy {
     wire(dialler, target);
     wire(target, dialler);
   }
+}
+
+/** Nodes a and b, connected; what a dials goes through the proxy. */
+export async function proxied(nodes: Stage): Promise<[Recorder, Recorder, Proxy]> {
+  const [a, b] = [await nodes.start('a'), await nodes.start('b')];
+  const proxy = new Proxy(b.address);
+  await proxy.start();
+  b.address = proxy.address;
+  b.transport.setHello(helloOf('b', b.address));
+  join(a, b);
+  await a.until(() => a.isConnectedTo('b'), 'a connection');
+  await b.until(() => b.isConnectedTo('a'), 'a connection');
+  return [a, b, proxy];
 }

@@ -14,16 +14,15 @@ import { Sfc32, below } from '../base/prng.ts';
 import { PROTOCOL_VERSION, STRANGER_LINE, encodePreamble } from './handshake.ts';
 import type { PeerLimits } from './limits.ts';
 import { Outbox } from './outbox.ts';
-import { Proxy } from './proxy.suite.ts';
+import { proxied } from './proxy.suite.ts';
 import { type TcpOptions, TcpTransport } from './tcp.ts';
 import {
   type Arena,
-  type Recorder,
   Stage,
   describeTransport,
   helloOf,
   join,
-  numberOf,
+  loopbackArena,
   numbered,
   realClock,
 } from './transport.suite.ts';
@@ -42,14 +41,7 @@ function tcp(options: Partial<TcpOptions> & Pick<TcpOptions, 'hello'>): TcpTrans
 }
 
 function arena(options: Partial<TcpOptions> = {}): Arena {
-  return {
-    make: (id, address) =>
-      tcp({ listen: address ?? '127.0.0.1:0', hello: helloOf(id), ...options }),
-    addressOf: (transport) => {
-      assert.ok(transport instanceof TcpTransport);
-      return transport.address;
-    },
-  };
+  return loopbackArena(tcp, options);
 }
 
 const limited = (limits: Partial<PeerLimits>): Stage => new Stage(arena({ limits }));
@@ -101,31 +93,6 @@ for (const [who, bytes] of [
     assert.deepEqual(a.log, []);
   });
 }
-
-test('who says nothing is let go after the handshake timeout', async () => {
-  await using nodes = limited({ handshakeTimeoutMs: 30 });
-  const a = await nodes.start('a');
-  assert.equal(await readAll(dial(a.address)), '');
-});
-
-test('of more strangers than handshakesMax, the first ones are let go', async () => {
-  await using nodes = limited({ handshakesMax: 4, handshakeTimeoutMs: 60_000 });
-  const a = await nodes.start('a');
-  const strangers: Socket[] = [];
-  for (let count = 0; count < 5; count++) {
-    const stranger = dial(a.address);
-    await once(stranger, 'connect');
-    strangers.push(stranger);
-  }
-  const [first, ...others] = strangers;
-  assert.ok(first !== undefined);
-  assert.equal(await readAll(first), '');
-  // They do not keep a node out.
-  const b = await nodes.start('b');
-  b.transport.connect([{ id: 'a', address: a.address }]);
-  await b.until(() => b.isConnectedTo('a'), 'a connection');
-  for (const socket of others) socket.destroy();
-});
 
 for (const [what, left, right, reason] of [
   ['another', 'one', 'two', /not have the cluster secret.*it says: the cluster secret of the d/],
@@ -275,41 +242,11 @@ test('flush() gives the bytes to the kernel before it returns', async () => {
   await worker.terminate();
 });
 
-test('send() drops the newest when the queue of a channel is full, and only there', async () => {
-  await using nodes = limited({ bulkBytesMax: 2 ** 20 });
-  const [a, b, proxy] = await proxied(nodes);
-  await using _ = proxy;
-  proxy.clog();
-  let sent = 0;
-  while (a.transport.send('b', numbered(0x8000, sent, 2 ** 16))) {
-    sent++;
-    a.transport.flush();
-    assert.ok(sent < 10_000, 'the queue has no bound');
-  }
-  assert.ok(a.transport.send('b', numbered(1, 0)));
-  proxy.unclog();
-  await b.until(() => b.packets.length === sent + 1, 'what was queued');
-  const bulk = b.packets
-    .map(({ packet }) => packet)
-    .filter((p) => p.kind === 'note' && p.topic > 1);
-  assert.deepEqual(bulk.map(numberOf), [...Array(sent).keys()]);
-  assert.ok(a.transport.send('b', numbered(0x8000, 0, 2 ** 16)));
-});
-
 test('send() refuses a packet over the limit of a frame', async () => {
   await using nodes = limited({ frameBytesMax: 1000 });
   const [a] = await nodes.pair();
   assert.equal(a.transport.send('b', numbered(1, 0, 1000)), false);
   assert.equal(a.transport.send('b', numbered(1, 0, 900)), true);
-});
-
-test('a connection that went silent is ended by both sides', async () => {
-  await using nodes = limited({ pingIntervalMs: 20, silenceMsMax: 120 });
-  const [a, b, proxy] = await proxied(nodes);
-  await using _ = proxy;
-  proxy.clog();
-  await a.until(() => a.log.includes('-b'), 'the end');
-  await b.until(() => b.log.includes('-a'), 'the end');
 });
 
 test('a connection with nothing to say stays', async () => {
@@ -441,19 +378,6 @@ function heartbeatAt(sentAtMs: number, commit: number): Packet {
   const ends = { from: 'a', to: 'b', term: 1 };
   const message = { kind: 'heartbeat', ...ends, commit, readSequence: 0, sentAtMs } as const;
   return { kind: 'raft', group: 1, message };
-}
-
-/** Nodes a and b, connected; what a dials goes through the proxy. */
-async function proxied(nodes: Stage): Promise<[Recorder, Recorder, Proxy]> {
-  const [a, b] = [await nodes.start('a'), await nodes.start('b')];
-  const proxy = new Proxy(b.address);
-  await proxy.start();
-  b.address = proxy.address;
-  b.transport.setHello(helloOf('b', b.address));
-  join(a, b);
-  await a.until(() => a.isConnectedTo('b'), 'a connection');
-  await b.until(() => b.isConnectedTo('a'), 'a connection');
-  return [a, b, proxy];
 }
 
 /** A process with a node b that dials `address`. */

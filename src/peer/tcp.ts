@@ -18,6 +18,7 @@ import { DEFAULT_LIMITS, type PeerLimits } from './limits.ts';
 import type { Outbox } from './outbox.ts';
 import { Peer, type PeerEvents } from './peer.ts';
 import type { Hello, Packet, Transport, TransportEvents } from './transport.ts';
+import type { Tunnel } from './tunnel.ts';
 
 /** How a `TcpTransport` is made. */
 export interface TcpOptions {
@@ -39,6 +40,8 @@ export interface TcpOptions {
   readonly limits?: Partial<PeerLimits>;
   /** Lets an HTTP/2 server share the address. */
   readonly onHttp2?: OnHttp2;
+  /** Wraps every connection in another protocol; `loadTransport` sets it. */
+  readonly tunnel?: Tunnel;
 }
 
 /** What happened inside a call to the transport and is told after it. */
@@ -75,6 +78,7 @@ export class TcpTransport implements Transport {
       limits: { ...DEFAULT_LIMITS, ...options.limits },
       secret: options.secret,
       tls: options.tls,
+      tunnel: options.tunnel ?? null,
       session: randomBytes(8).toString('hex'),
       hello: () => this.#hello,
       admit: (peer) => this.#events?.admit(peer) ?? null,

@@ -3,6 +3,9 @@ import { describe, test } from 'node:test';
 
 import type { Clock, Timer } from '../base/clock.ts';
 import type { Address, NodeId } from '../base/ids.ts';
+import { silentLogger } from '../base/logger.ts';
+import { Sfc32 } from '../base/prng.ts';
+import type { TcpOptions } from './tcp.ts';
 import {
   BULK_TOPICS_FROM,
   type Hello,
@@ -10,6 +13,7 @@ import {
   type Transport,
   type TransportEvents,
 } from './transport.ts';
+import type { TransportFactory } from './transports.ts';
 
 /** The machine's clock. */
 export const realClock: Clock = {
@@ -148,6 +152,30 @@ export interface Arena {
   addressOf(transport: Transport): Address;
 }
 
+/**
+ * An arena on free loopback ports, for transports that report their `address` after `start`.
+ *
+ * @example
+ * const arena = loopbackArena(makeMyTransport, { secret: 'test' });
+ */
+export function loopbackArena(make: TransportFactory, options: Partial<TcpOptions> = {}): Arena {
+  return {
+    make: (id, address) =>
+      make({
+        listen: address ?? '127.0.0.1:0',
+        hello: helloOf(id),
+        secret: null,
+        tls: null,
+        clock: realClock,
+        random: new Sfc32(1, 2),
+        logger: silentLogger,
+        ...options,
+      }),
+    addressOf: ({ address }: ReturnType<TransportFactory>) =>
+      address ?? assert.fail('The transport has no property address'),
+  };
+}
+
 /** Starts nodes in an arena, and closes those that are left. */
 export class Stage {
   readonly #arena: Arena;
@@ -187,7 +215,12 @@ export function join(...nodes: readonly Recorder[]): void {
   }
 }
 
-/** What every `Transport` does. */
+/**
+ * Registers the tests that every `Transport` must pass with `node:test`.
+ *
+ * @example
+ * describeTransport('mine', () => loopbackArena(makeMyTransport));
+ */
 export function describeTransport(name: string, makeArena: () => Arena): void {
   const stage = (): Stage => new Stage(makeArena());
 

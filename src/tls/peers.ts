@@ -19,18 +19,19 @@ export class PeerTls {
     this.#store = new CredentialStore(settings, logger);
   }
 
-  /** For nodes that dial this one. */
-  acceptor(timeoutMs: number): TlsAcceptor {
-    return new TlsAcceptor({ ...this.#settings, store: this.#store, protocols: [], timeoutMs });
+  /** For nodes that dial this one. `protocols` are for ALPN. */
+  acceptor(timeoutMs: number, protocols: readonly string[] = []): TlsAcceptor {
+    return new TlsAcceptor({ ...this.#settings, store: this.#store, protocols, timeoutMs });
   }
 
   /** Dials a node. On `secureConnect` ask for the `problem` before anything is sent. */
-  dial(at: HostPort): TLSSocket {
+  dial(at: HostPort, protocols: readonly string[] = []): TLSSocket {
     const name = this.#settings.verifyName ?? at.host;
     return connect({
       ...at,
       // Not allowed for addresses (RFC 6066, section 3).
       ...(isIP(name) === 0 ? { servername: name } : undefined),
+      ALPNProtocols: [...protocols],
       secureContext: this.#store.current.context,
       // So that `problem` can say what is wrong with which certificate.
       rejectUnauthorized: false,

@@ -2,6 +2,7 @@ import type { Address } from '../../base/ids.ts';
 import { type Role, ROLES } from '../../base/role.ts';
 import { DISCOVERY_MODES, type DiscoveryMode } from '../../discovery/discovery.ts';
 import { NODE_DEFAULTS } from '../../library/defaults.ts';
+import { TRANSPORT_NAMES, type TransportName } from '../../peer/transports.ts';
 import { DEFAULT_HTTP_LIMITS } from '../../serve/http/limits.ts';
 import { LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel, NODES_MAX } from '../options.ts';
 import { option, optional, type OptionTable } from '../options/table.ts';
@@ -46,6 +47,7 @@ export interface ServeOptions {
   readonly peerAdvertise: Address | null;
   readonly join: readonly Address[];
   readonly bootstrapExpect: number;
+  readonly peerTransport: TransportName;
   readonly clusterSecret: string | null;
   readonly role: Role;
   readonly zone: string;
@@ -146,6 +148,11 @@ export const serveOptions: OptionTable<ServeOptions> = {
     about:
       'found a cluster with the nodes of --join, this many with this one; 0: join, or be alone',
     default: '0',
+  }),
+  peerTransport: option(oneOf(TRANSPORT_NAMES), {
+    group: CLUSTER,
+    about: 'protocol between nodes, the same on all; websocket passes HTTP proxies',
+    default: 'tcp',
   }),
   clusterSecret: optional(text('secret'), {
     group: CLUSTER,

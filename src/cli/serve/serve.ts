@@ -76,6 +76,7 @@ export function settingsOf(options: ServeOptions, logger: Logger): NodeSettings 
     peerAdvertise: options.peerAdvertise,
     join: options.join,
     bootstrapExpect: options.bootstrapExpect,
+    transport: options.peerTransport,
     clusterSecret: options.clusterSecret,
     role: options.role,
     zone: options.zone,

@@ -1,0 +1,6 @@
+/** `quorlite/transport`: for writing a transport between nodes. See docs/transports.md. */
+
+export { channelOf } from './codec.ts';
+export type { TcpOptions as TransportOptions } from './tcp.ts';
+export type { Channel, Hello, Packet, Transport, TransportEvents } from './transport.ts';
+export { loadTransport, type TransportFactory, type TransportName } from './transports.ts';

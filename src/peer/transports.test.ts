@@ -1,0 +1,201 @@
+import assert from 'node:assert/strict';
+import { type EventEmitter, once } from 'node:events';
+import { connect as connectHttp2 } from 'node:http2';
+import { connect, type Socket } from 'node:net';
+import { after, test } from 'node:test';
+
+import { Client, credentials } from '@grpc/grpc-js';
+import { WebSocket } from 'ws';
+
+import { parseAddress } from '../base/address.ts';
+import { silentLogger } from '../base/logger.ts';
+import { Authority, CertificateFolder } from '../tls/certificates.suite.ts';
+import { PeerTls } from '../tls/peers.ts';
+import { completeTls } from '../tls/settings.ts';
+import { encodePreamble, PROTOCOL_VERSION } from './handshake.ts';
+import type { PeerLimits } from './limits.ts';
+import { proxied } from './proxy.suite.ts';
+import type { TcpOptions } from './tcp.ts';
+import { describeTransport, loopbackArena, numbered, numberOf, Stage } from './transport.suite.ts';
+import { loadTransport, TRANSPORT_NAMES, type TransportName } from './transports.ts';
+import { CHUNK_BYTES_MAX } from './tunnel.ts';
+
+const MAKE = {
+  tcp: await loadTransport('tcp'),
+  websocket: await loadTransport('websocket'),
+  grpc: await loadTransport('grpc'),
+};
+const folder = new CertificateFolder();
+after(() => folder[Symbol.dispose]());
+const authority = new Authority('cluster');
+const ca = folder.write('ca.crt', authority.cert);
+const NODE = { commonName: 'node', names: ['127.0.0.1', 'localhost'] };
+const tls = tlsBy(authority, 'own');
+const PATIENT = { limits: { handshakeTimeoutMs: 600_000 } };
+const EXCHANGE = '/quorlite.v1.Peer/Exchange';
+
+for (const name of ['websocket', 'grpc'] as const) {
+  const limits = { refusedBackoffMsMin: 50 };
+  describeTransport(name, () => loopbackArena(MAKE[name], { limits }));
+  describeTransport(`${name} with a secret and mutual TLS`, () =>
+    loopbackArena(MAKE[name], { limits, tls, secret: 'horse' }),
+  );
+
+  test(`${name}: a wrong secret, a foreign certificate and missing TLS are refused`, async () => {
+    const [one, two] = [stage(name, { secret: 'one' }), stage(name, { secret: 'two' })];
+    assert.match(await refusal(one, two), /does not have the cluster secret/);
+    const foreign = stage(name, { tls: tlsBy(new Authority('other'), name) });
+    assert.match(await refusal(foreign, stage(name, { tls })), /authority that is not accepted/);
+    assert.match(await refusal(stage(name), stage(name, { tls })), /TLS to all or none/);
+  });
+}
+
+for (const name of TRANSPORT_NAMES) {
+  const limited = (limits: Partial<PeerLimits>): Stage => stage(name, { limits });
+
+  for (const other of TRANSPORT_NAMES.filter((one) => one !== name)) {
+    test(`${name}: dialling a node with ${other} says what to do`, async () => {
+      for (const options of [{}, { tls }]) {
+        const reason = await refusal(stage(name, options), stage(other, options));
+        assert.match(reason, /^refused: .*give all nodes the same --peer-transport/);
+      }
+    });
+  }
+
+  test(`${name}: who says nothing is let go after the handshake timeout`, async () => {
+    await using nodes = limited({ handshakeTimeoutMs: 30 });
+    const a = await nodes.start('a');
+    await closed(dial(a.address));
+  });
+
+  test(`${name}: of more strangers than handshakesMax, the first ones are let go`, async () => {
+    await using nodes = limited({ handshakesMax: 4, handshakeTimeoutMs: 60_000 });
+    const a = await nodes.start('a');
+    const strangers: Socket[] = [];
+    for (let count = 0; count < 5; count++) {
+      const stranger = dial(a.address);
+      await once(stranger, 'connect');
+      strangers.push(stranger);
+    }
+    const [first, ...others] = strangers;
+    assert.ok(first !== undefined);
+    await closed(first);
+    // They do not keep a node out.
+    const b = await nodes.start('b');
+    b.transport.connect([{ id: 'a', address: a.address }]);
+    await b.until(() => b.isConnectedTo('a'), 'a connection');
+    for (const socket of others) socket.destroy();
+  });
+
+  test(`${name}: send() drops the newest only in the channel whose queue is full`, async () => {
+    await using nodes = limited({ bulkBytesMax: 2 ** 20 });
+    const [a, b, proxy] = await proxied(nodes);
+    await using _ = proxy;
+    proxy.clog();
+    let sent = 0;
+    while (a.transport.send('b', numbered(0x8000, sent, 2 ** 16))) {
+      sent++;
+      a.transport.flush();
+      assert.ok(sent < 10_000, 'the queue has no bound');
+    }
+    assert.ok(a.transport.send('b', numbered(1, 0)));
+    proxy.unclog();
+    await b.until(() => b.packets.length === sent + 1, 'what was queued');
+    const bulk = b.packets
+      .map(({ packet }) => packet)
+      .filter((p) => p.kind === 'note' && p.topic > 1);
+    assert.deepEqual(bulk.map(numberOf), [...Array(sent).keys()]);
+    assert.ok(a.transport.send('b', numbered(0x8000, 0, 2 ** 16)));
+  });
+
+  test(`${name}: a connection that went silent is ended by both sides`, async () => {
+    await using nodes = limited({ pingIntervalMs: 20, silenceMsMax: 120 });
+    const [a, b, proxy] = await proxied(nodes);
+    await using _ = proxy;
+    proxy.clog();
+    await a.until(() => a.log.includes('-b'), 'the end');
+    await b.until(() => b.log.includes('-a'), 'the end');
+  });
+}
+
+test('websocket: plain requests, web pages and long messages are turned away', async () => {
+  await using nodes = stage('websocket', PATIENT);
+  const url = `http://${(await nodes.start('a')).address}/quorlite/peer/v1`;
+  assert.equal((await fetch(url)).status, 426);
+  await assert.rejects(once(new WebSocket(url, { origin: 'https://example.com' }), 'open'), /403/);
+  const stranger = new WebSocket(url);
+  await once(stranger, 'open');
+  stranger.send(new Uint8Array(CHUNK_BYTES_MAX + 1), { fin: false });
+  await closed(stranger);
+});
+
+test('grpc: a long, compressed or malformed message closes the connection', async () => {
+  await using nodes = stage('grpc', PATIENT);
+  const { address } = await nodes.start('a');
+  for (const hex of ['0000010005', '0100000001', '00000000020a7f']) {
+    const session = connectHttp2(`http://${address}`);
+    const call = session.request({ ':method': 'POST', ':path': EXCHANGE }).resume();
+    call.write(Buffer.from(hex, 'hex'));
+    await Promise.all([closed(call), closed(session)]);
+  }
+});
+
+test('grpc: a client of grpc-js gets the golden bytes over TLS', async (context) => {
+  await using nodes = stage('grpc', { tls });
+  const address = (await nodes.start('a')).address.replace('127.0.0.1', 'localhost');
+  const security = credentials.createSsl(Buffer.from(authority.cert));
+  const client = new Client(address, security, { 'grpc.enable_http_proxy': 0 });
+  context.after(() => client.close());
+  const open = (path: string) =>
+    client.makeBidiStreamRequest(
+      path,
+      (bytes: Buffer) => bytes,
+      (bytes) => bytes.toString('hex'),
+    );
+  await assert.rejects(open('/other.Service/Method').end().toArray(), /UNIMPLEMENTED/);
+  const call = open(EXCHANGE).on('error', () => {});
+  const nonce = new Uint8Array(16);
+  const preamble = encodePreamble({
+    version: PROTOCOL_VERSION,
+    channel: 'bulk',
+    secret: false,
+    nonce,
+  });
+  call.write(Buffer.of(0x0a, 0x20, ...preamble));
+  assert.match(String(await once(call, 'data')), /^0a2051554f524c495445.{48}$/);
+});
+
+test('loadTransport() lists the transports when it does not know a name', async () => {
+  await assert.rejects(loadTransport('udp' as TransportName), /one of tcp, websocket, grpc/);
+});
+
+function stage(name: TransportName, options: Partial<TcpOptions> = {}): Stage {
+  return new Stage(loopbackArena(MAKE[name], options));
+}
+
+function tlsBy(issuer: Authority, file: string): PeerTls {
+  const files = folder.pair(file, issuer.issue(NODE));
+  return new PeerTls(completeTls({ ...files, ca, verifyClient: true }), silentLogger);
+}
+
+/** What a node of `from` is told first when it dials one of `to`. */
+async function refusal(from: Stage, to: Stage): Promise<string> {
+  await using diallers = from;
+  await using acceptors = to;
+  const [a, b] = [await diallers.start('a'), await acceptors.start('b')];
+  a.transport.connect([{ id: 'b', address: b.address }]);
+  await a.until(() => a.log.length > 0, 'the refusal');
+  return a.log.join();
+}
+
+function dial(address: string): Socket {
+  return connect(parseAddress(address) ?? { host: '', port: 0 })
+    .on('error', () => {})
+    .resume();
+}
+
+function closed(emitter: EventEmitter): Promise<void> {
+  return new Promise((resolve) => {
+    emitter.on('error', () => {}).on('close', resolve);
+  });
+}

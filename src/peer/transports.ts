@@ -1,0 +1,37 @@
+import { QuorliteError } from '../base/errors.ts';
+import type { Address } from '../base/ids.ts';
+import { type TcpOptions, TcpTransport } from './tcp.ts';
+import type { Transport } from './transport.ts';
+
+/** The transports that are built in. */
+export const TRANSPORT_NAMES = ['tcp', 'websocket', 'grpc'] as const;
+
+/** One of `TRANSPORT_NAMES`. */
+export type TransportName = (typeof TRANSPORT_NAMES)[number];
+
+/** Makes a node's transport. `address`: where it listens, if that is known only after `start`. */
+export type TransportFactory = (options: TcpOptions) => Transport & { readonly address?: Address };
+
+/**
+ * Loads a built-in transport, and the packages that only it needs.
+ *
+ * @throws {QuorliteError} `configuration` when the name is unknown
+ *
+ * @example
+ * const make = await loadTransport('websocket');
+ * const db = await open({ directory, listen, transport: (options) => make(options) });
+ */
+export async function loadTransport(
+  name: TransportName,
+): Promise<(options: TcpOptions) => TcpTransport> {
+  if (!TRANSPORT_NAMES.includes(name)) {
+    const text = `Cannot use the transport ${name}: choose one of ${TRANSPORT_NAMES.join(', ')}`;
+    throw new QuorliteError('configuration', text);
+  }
+  if (name === 'tcp') return (options) => new TcpTransport(options);
+  const tunnel =
+    name === 'grpc'
+      ? (await import('./grpc.ts')).GRPC_TUNNEL
+      : (await import('./websocket.ts')).WEBSOCKET_TUNNEL;
+  return (options) => new TcpTransport({ ...options, tunnel });
+}

@@ -1,0 +1,91 @@
+import type { Socket } from 'node:net';
+import { Duplex } from 'node:stream';
+
+import type { Address } from '../base/ids.ts';
+
+/** The most bytes in one message of a tunnel. It bounds what an unknown sender makes us buffer. */
+export const CHUNK_BYTES_MAX: number = 64 * 1024;
+
+/** What an operator does when two nodes do not understand each other. */
+export const SAME_TRANSPORT = 'give all nodes the same --peer-transport, and TLS to all or none';
+
+/**
+ * A protocol between the socket (with its TLS) and the peer handshake. Each socket carries one
+ * stream, so the limits and timeouts of sockets apply to it. Both methods call `stream.attach` when
+ * bytes can flow, and `stream.destroy` on failure. They release everything when the socket closes.
+ */
+export interface Tunnel {
+  /** For ALPN. */
+  readonly protocols: readonly string[];
+  dial(socket: Socket, stream: TunnelStream, address: Address): void;
+  accept(socket: Socket, stream: TunnelStream): void;
+}
+
+/** An open tunnel. */
+export interface Carrier {
+  /** Sends one message. Calls `sent`, never synchronously, when the socket has taken it. */
+  send(chunk: Uint8Array, sent?: (error?: Error | null) => void): void;
+  pause(): void;
+  resume(): void;
+}
+
+/** The other side does not speak the protocol of the tunnel; only an operator can change that. */
+export class TunnelRefusal extends Error {
+  constructor(transport: string, detail: string) {
+    super(`it does not accept the peer transport ${transport} (${detail}); ${SAME_TRANSPORT}`);
+    this.name = 'TunnelRefusal';
+  }
+}
+
+/** The error for an unexpected HTTP status. A proxy answers 5xx while its node is down. */
+export function statusError(transport: string, status: number): Error {
+  const detail = `HTTP status ${status}`;
+  return status >= 500 ? new Error(detail) : new TunnelRefusal(transport, detail);
+}
+
+/** The bytes inside a tunnel. The stream and its socket close together. */
+export class TunnelStream extends Duplex {
+  readonly #socket: Socket;
+  #carrier: Carrier | null = null;
+
+  constructor(socket: Socket) {
+    super();
+    this.#socket = socket;
+    // Writes wait for `attach`.
+    this.cork();
+    socket.on('error', (error) => this.destroy(error));
+    // The tunnel may know a better reason, and reports it first.
+    socket.on('close', () => setImmediate(() => this.destroy()));
+  }
+
+  attach(carrier: Carrier): void {
+    this.#carrier = carrier;
+    this.uncork();
+  }
+
+  /** Takes the bytes of a message. They must not change afterwards. */
+  receive(chunk: Uint8Array): void {
+    if (chunk.length > 0 && !this.push(chunk)) this.#carrier?.pause();
+  }
+
+  /** As for a socket: closes when everything is written. */
+  destroySoon(): void {
+    this.end(() => this.destroy());
+  }
+
+  override _read(): void {
+    this.#carrier?.resume();
+  }
+
+  override _write(bytes: Buffer, _: string, done: (error?: Error | null) => void): void {
+    for (let at = 0; at < bytes.length; at += CHUNK_BYTES_MAX) {
+      const end = at + CHUNK_BYTES_MAX;
+      this.#carrier?.send(bytes.subarray(at, end), end < bytes.length ? undefined : done);
+    }
+  }
+
+  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    this.#socket.destroy();
+    done(error);
+  }
+}
