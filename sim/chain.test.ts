@@ -63,3 +63,7 @@ test('the first seeds with a chain hold', () => {
   const wishes = { protocol: 'chain', safetyMs: 10_000 } as const;
   assert.ok(expectHolds(seeds(4, (seed) => drawPlan(seed, wishes))).versionQueries > 0);
 });
+
+test('a member that restarted while its predecessor waited for it is not kept out', () => {
+  expectHolds([drawPlan(5037, { protocol: 'chain', machine: 'sqlite' })]);
+});

@@ -13,7 +13,6 @@ const BUSY: Partial<Setup> = {
   chain: {},
   witness: false,
   safetyMs: 6000,
-  livenessMs: 8000,
   restFromMs: null,
   electionTimeoutMs: 300,
   heartbeatIntervalMs: 30,

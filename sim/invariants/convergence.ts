@@ -71,7 +71,8 @@ function whatIsMissing({ group, waiting }: Workload): string | null {
     if (watched.damaged) return `${id} waits for the copy that replaces its state`;
     if (watched.core?.recovering === true) return `${id} is still recovering`;
   }
-  const difference = differenceOf(seats.map(({ machine }) => machine?.history() ?? null));
+  const holders = seats.filter(({ replica }) => replica?.isOutside !== true);
+  const difference = differenceOf(holders.map(({ machine }) => machine?.history() ?? null));
   if (difference !== null) return `the changes of entry ${difference} are not the same everywhere`;
   const stray = seats.find(
     ({ life, node, watched }) =>

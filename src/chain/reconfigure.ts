@@ -47,9 +47,10 @@ export function nextLayout(stored: Layout | null, situation: Situation): Layout 
   const all = [...reports.values()];
   const isNew =
     !isEqual([order, minimum], [before.order, before.minimum]) ||
-    all.some(
-      ({ epoch, needsEpoch }) => epoch > before.epoch || (needsEpoch && epoch === before.epoch),
-    );
+    all.some(({ epoch }) => epoch > before.epoch) ||
+    order
+      .map(({ incarnation }) => reports.get(incarnation))
+      .some((report) => report?.epoch === before.epoch && report.needsEpoch);
   const isOutside = (node: ChainNode): boolean => !includes(order, node);
   const next: Layout = {
     ...before,

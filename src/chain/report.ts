@@ -1,6 +1,5 @@
 import type { Index, Term } from '../raft/entry.ts';
 import type { RaftStatus } from '../raft/status.ts';
-import { includes } from './layout.ts';
 import type { ChainState } from './state.ts';
 
 /** What a node tells the coordinator about one chain. */
@@ -14,7 +13,7 @@ export interface ChainReport {
   readonly isRecovering: boolean;
   /** It should leave if the chain can do without it: its disk is full or slow, or it stops. */
   readonly isWeak: boolean;
-  /** It is a member that has restarted. */
+  /** It has restarted in this epoch, and can be a member only in a later one. */
   readonly needsEpoch: boolean;
   /** An entry of the epoch is committed. */
   readonly hasBegun: boolean;
@@ -26,15 +25,14 @@ export interface ChainReport {
 
 /** The report of this node. */
 export function reportOf(state: ChainState): ChainReport {
-  const { epoch, log, layout, current, settings } = state;
-  const isListed = layout?.epoch === epoch && includes(layout.order, settings);
+  const { epoch, log, current } = state;
   return {
     epoch,
     lastIndex: log.last,
     lastEpoch: log.lastPosition.term,
     isRecovering: state.recovering,
     isWeak: state.fitness !== 'fit',
-    needsEpoch: isListed && state.place === null,
+    needsEpoch: epoch <= state.restoredEpoch,
     hasBegun: state.hasBegun,
     isCaughtUp: current !== null && current.verified >= current.commitBefore,
     isBlocked: isBlocked(state),

@@ -299,6 +299,8 @@ export class Writes {
   /** It was handed over, and this came of it. With a key that need not be the end. */
   #fail(write: OutgoingWrite, error: QuorliteError, settle: Settle<WrittenReply>): void {
     if (write.transaction !== null) this.#recall(write, error, settle);
+    // A chain that is too short is often about to get a member.
+    else if (error.code === 'unavailable' && write.forward) this.#wait(write, settle, error);
     else if (write.key === null || !write.forward) settle.reject(error);
     else if (error.code === 'superseded') this.#wait(write, settle);
     else if (error.code !== 'unknown-outcome') settle.reject(error);
@@ -316,10 +318,10 @@ export class Writes {
   }
 
   /** Nothing was handed over: try again in a moment, unless there was time enough for a leader. */
-  #wait(write: OutgoingWrite, settle: Settle<WrittenReply>): void {
+  #wait(write: OutgoingWrite, settle: Settle<WrittenReply>, reason?: QuorliteError): void {
     const now = this.#clock.now();
     if (now >= write.deadline || now >= write.leaderDeadline) {
-      settle.reject(new QuorliteError('no-leader', 'leader not found'));
+      settle.reject(reason ?? new QuorliteError('no-leader', 'leader not found'));
       return;
     }
     if (refusesWait(this.#replica, settle)) return;

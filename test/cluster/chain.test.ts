@@ -124,11 +124,11 @@ describe('a database on a chain', () => {
     const database = await create('pair', 'n1 n3');
     await cluster.stop(2);
     await ordered('pair', 'n1');
-    await assert.rejects(execute(database, ['DELETE FROM t']), { code: 'unavailable' });
+    await assert.rejects(execute(database, ['DELETE FROM t'], { timeoutMs: 200 }), {
+      code: 'unavailable',
+    });
     assert.deepEqual(await rows(database, COUNT), [[1]]);
-    await cluster.open(2);
-    await ordered('pair', 'n1 n3');
-    await execute(database, ['DELETE FROM t']);
+    await Promise.all([execute(database, ['DELETE FROM t']), cluster.open(2)]);
     await assertEqual(database, 2);
   });
 

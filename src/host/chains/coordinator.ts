@@ -117,6 +117,9 @@ function unreachableIn(
 ): readonly ChainNode[] {
   return order.filter(({ incarnation }, at) => {
     const before = reports.get(order[at - 1]?.incarnation ?? '');
-    return reports.has(incarnation) && before?.epoch === epoch && before.isBlocked;
+    const own = reports.get(incarnation);
+    // A member that has restarted is silent until the next epoch.
+    if (own === undefined || (own.epoch === epoch && own.needsEpoch)) return false;
+    return before?.epoch === epoch && before.isBlocked;
   });
 }
