@@ -1,6 +1,6 @@
 /**
  * grpc-js limits one message, but neither the calls of all connections nor their bytes together.
- * An interceptor only sees whole messages, so this one reads two private fields of the call. The
+ * An interceptor only sees whole messages, so this one uses private fields of the call. The
  * version of grpc-js is pinned, and `limits.test.ts` fails when the fields change.
  */
 
@@ -11,6 +11,7 @@ import { ServerInterceptingCall, type ServerInterceptor, status } from '@grpc/gr
 import { QuorliteError } from '../../base/errors.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { ArrivingBody, type BodyRoom } from '../http/body-room.ts';
+import { limitDecoding } from './decoding.ts';
 import { statusOf } from './status.ts';
 
 /** Limits of all calls together. */
@@ -61,6 +62,7 @@ export function limitCalls({ callsMax, arriving, untaken }: CallLimits): ServerI
       hasBegun = true;
       arriving.release(request);
     };
+    limitDecoding(method.path, call);
     calls++;
     stream.on('data', (bytes: Buffer) => {
       if (!arriving.hold(request, bytes.length)) request.giveUp();

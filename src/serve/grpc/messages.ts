@@ -4,8 +4,10 @@ import { QuorliteError } from '../../base/errors.ts';
 import type { Change, ChangedRow } from '../../changes/reader.ts';
 import type { Statement, Value } from '../../command/command.ts';
 import type { TypedResult } from '../../result/typed-reader.ts';
-import { splitScript } from '../../sql/splitter.ts';
+import { StatementSplitter } from '../../sql/splitter.ts';
 import { SqlError } from './status.ts';
+
+const PIECE_LENGTH = 65_536;
 
 /** At most one field is set. */
 interface ValueMessage {
@@ -27,7 +29,7 @@ export type Done = Extract<TypedResult, { kind: 'done' }>;
 
 /** @throws {QuorliteError} `invalid-request` unless the message has exactly one statement */
 export function statementOf(message: StatementMessage | null): Statement {
-  const count = splitScript(message?.sql ?? '').length;
+  const count = countStatements(message?.sql ?? '');
   if (message === null || count !== 1) {
     const text = `the field sql must have exactly one statement, not ${count}`;
     throw new QuorliteError('invalid-request', text);
@@ -37,6 +39,17 @@ export function statementOf(message: StatementMessage | null): Statement {
     positional: message.positional.map(valueOf),
     named: message.named.map(({ name, value }) => [name, valueOf(value)]),
   };
+}
+
+/** Stops soon after the second one: a text can have millions of statements. */
+function countStatements(sql: string): number | 'more' {
+  const splitter = new StatementSplitter();
+  let count = 0;
+  for (let at = 0; at < sql.length; at += PIECE_LENGTH) {
+    if (count > 1) return 'more';
+    count += splitter.push(sql.slice(at, at + PIECE_LENGTH)).length;
+  }
+  return count + Number(splitter.finish() !== null);
 }
 
 /** The last of `results`. @throws {SqlError} when one of them is an error */

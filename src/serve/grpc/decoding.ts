@@ -1,0 +1,66 @@
+/**
+ * A decoded message stays in memory until its call ends, and can be a hundred times larger than its
+ * bytes. grpc-js decodes before an interceptor sees a message, so this replaces a private field of
+ * the call. `decoding.test.ts` fails when the fields change.
+ */
+
+import { createRequire } from 'node:module';
+
+import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
+
+import { QuorliteError } from '../../base/errors.ts';
+import { silentLogger } from '../../base/logger.ts';
+import { statusOf } from './status.ts';
+
+/** Methods that need no permission, or never end. Their requests have only names. */
+const SMALL_METHODS = /^\/grpc\.|\/Changes$/;
+const SMALL_BYTES_MAX = 32_768;
+const SMALL_WAITING_MAX = 100;
+
+/** Tags and lengths in one message; a field has two at most. */
+const NUMBERS_MAX = 1_000_000;
+
+interface FieldReader {
+  uint32: () => number;
+}
+
+interface BaseCall {
+  handler: { readonly deserialize: (reader: FieldReader) => unknown };
+  readonly readQueue: unknown[];
+}
+
+// The decoders accept only a reader from their own copy of the package.
+const { Reader } = createRequire(import.meta.resolve('@grpc/proto-loader'))('protobufjs') as {
+  readonly Reader: { readonly create: (bytes: Buffer) => FieldReader };
+};
+
+/** Ends `call`, which no interceptor has wrapped, when its messages would take too much memory. */
+export function limitDecoding(path: string, call: ServerInterceptingCallInterface): void {
+  const base = call as unknown as BaseCall;
+  const { handler, readQueue } = base;
+  const isSmall = SMALL_METHODS.test(path);
+  let refusal: QuorliteError | null = null;
+  const refuse = (what: string): never => {
+    refusal = new QuorliteError('too-large', `the request has ${what}: send less at once`);
+    readQueue.length = 0;
+    call.sendStatus(statusOf(refusal, silentLogger));
+    throw refusal;
+  };
+  const deserialize = (bytes: Buffer): unknown => {
+    if (refusal !== null) {
+      readQueue.length = 0;
+      return null;
+    }
+    if (isSmall && bytes.length > SMALL_BYTES_MAX) refuse(`more than ${SMALL_BYTES_MAX} bytes`);
+    if (isSmall && readQueue.length > SMALL_WAITING_MAX)
+      refuse(`more than ${SMALL_WAITING_MAX} messages`);
+    const reader = Reader.create(bytes);
+    if (bytes.length > NUMBERS_MAX) {
+      const read = reader.uint32.bind(reader);
+      let count = 0;
+      reader.uint32 = () => (++count > NUMBERS_MAX ? refuse('too many fields') : read());
+    }
+    return handler.deserialize(reader);
+  };
+  Object.assign(base, { handler: { ...handler, deserialize } });
+}
