@@ -198,7 +198,7 @@ export class Execution {
       if (this.#long === null) this.#rest();
     }
     // Before a long command goes on, what was done so far has its place in the log.
-    if (executed.length > 0 || this.#machine.hasChanges) {
+    if (executed.length > 0 || this.#machine.hasChanges || this.#mayBeReplaced(now)) {
       const entry = this.#machine.seal();
       if (!this.#ready) {
         // It failed: nothing of this turn is in the log, nor will it be.
@@ -208,6 +208,14 @@ export class Execution {
       this.#add(entry, executed);
     }
     if (this.#long !== null) this.#finish();
+  }
+
+  /**
+   * A long command that changes nothing has no entry of its own. A head that is cut off never steps
+   * down, so without a lease it needs an empty entry to prove that its state is the newest.
+   */
+  #mayBeReplaced(now: number): boolean {
+    return this.#core.protocol === 'chain' && !this.#core.isReadable(now);
   }
 
   /** Has a thread execute the long command, or what is left of it. */
