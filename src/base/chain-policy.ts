@@ -71,3 +71,8 @@ function isNames(value: unknown): boolean {
 function refusal(reason: string): QuorliteError {
   return new QuorliteError('invalid-request', `Cannot change the settings: ${reason}`);
 }
+
+/** For `caughtUp().catch()`: a node outside a chain has nothing to catch up with. */
+export function unlessOutside(error: unknown): void {
+  if (!(error instanceof QuorliteError && error.code === 'no-data')) throw error;
+}

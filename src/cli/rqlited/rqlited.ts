@@ -1,6 +1,7 @@
 import path from 'node:path';
 
 import { isLoopback } from '../../base/address.ts';
+import { unlessOutside } from '../../base/chain-policy.ts';
 import { messageOf, QuorliteError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { VERSION } from '../../base/version.ts';
@@ -145,7 +146,7 @@ async function configure(
   const foreignKeys = read('fk', flags.get('fk') ?? 'false', truth) === 'true';
   if (Object.keys(change).length === 0 && !foreignKeys) return;
   await entered;
-  await database.caughtUp(SETTING_MS);
+  await database.caughtUp(SETTING_MS).catch(unlessOutside);
   if (Object.keys(change).length > 0) await databases.configure('main', change, SETTING_MS);
   if (!foreignKeys) return;
   const work = workOf([['PRAGMA foreign_keys = ON']], false);

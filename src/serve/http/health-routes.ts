@@ -1,4 +1,5 @@
 import type { Users } from '../../access/users.ts';
+import { unlessOutside } from '../../base/chain-policy.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Database } from '../../db/database.ts';
 import { NO_BOUNDS } from '../../db/request.ts';
@@ -63,7 +64,7 @@ async function checkParts(
   lines.push('[+]store ok');
   if (parameters.sync) {
     try {
-      await database.caughtUp(parameters.timeoutMs);
+      await database.caughtUp(parameters.timeoutMs).catch(unlessOutside);
     } catch (error) {
       fails(`[+]sync ${messageOf(error)}`);
       return;
@@ -89,7 +90,8 @@ async function queryProblem(database: Database, timeoutMs: number): Promise<stri
       timeoutMs,
       ...NO_BOUNDS,
       statementTimeoutMs: timeoutMs,
-      forward: false,
+      // Only a node without the data forwards at this level.
+      forward: true,
     });
     const text = Buffer.from(body).toString('utf8');
     return text.includes('"values":[[1]]') ? null : text;
