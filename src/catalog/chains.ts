@@ -2,7 +2,7 @@ import { type ChainPolicy, type ChainView, DEFAULT_POLICY } from '../base/chain-
 import { QuorliteError } from '../base/errors.ts';
 import type { GroupId } from '../base/ids.ts';
 import { idsOf, type Layout } from '../chain/layout.ts';
-import { holdsData, parseZone } from '../chain/placement.ts';
+import { holdsData, parseZone, place } from '../chain/placement.ts';
 import type { ChainRecord } from '../host/chains/record.ts';
 import type { Member } from '../raft/config.ts';
 import type { Change } from './ask.ts';
@@ -58,6 +58,18 @@ export function checkNames(
   for (const zone of zones) checkName('zone', parseZone(zone).name, known);
   if (restartEpoch !== 0 && restartEpoch !== layout?.epoch)
     throw refusal(`it is in epoch ${layout?.epoch ?? 0}, not ${restartEpoch}`);
+}
+
+/** @throws {QuorliteError} `invalid-request` when a chain with this policy could take no write */
+export function checkMinimum(given: Partial<ChainPolicy>, cluster: readonly Member[]): void {
+  const policy = { ...DEFAULT_POLICY, ...given };
+  const nodes = cluster.filter(holdsData);
+  // Which zones the cluster chooses is not known here: all of them are the upper bound.
+  const isChosen = policy.zones.length === 0 && policy.zoneCount > 0;
+  const widest = isChosen ? { ...policy, zoneCount: nodes.length } : policy;
+  const { length } = place(widest, { key: '', nodes, healthy: nodes, members: [] });
+  if (length < policy.minimum)
+    throw refusal(`its minimum is ${policy.minimum}, but it can have only ${length} of the nodes`);
 }
 
 function checkName(kind: string, name: string, names: readonly string[]): void {

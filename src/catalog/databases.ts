@@ -17,7 +17,7 @@ import type { DatabaseNode } from '../db/open.ts';
 import type { ReplicatedDatabase } from '../db/replicated-database.ts';
 import type { NodeReport } from '../db/report.ts';
 import type { ChainCatalog } from '../host/chains/record.ts';
-import { checkNames, readChains, saveLayouts, viewOf } from './chains.ts';
+import { checkMinimum, checkNames, readChains, saveLayouts, viewOf } from './chains.ts';
 import { Cleaning } from './cleaning.ts';
 import { Departures, STAYING_FOUNDERS } from './departures.ts';
 import { type Followed, FollowedDatabases } from './followed.ts';
@@ -148,6 +148,7 @@ export class NodeDatabases implements Databases {
   async create(name: string, timeoutMs: number, given: unknown = {}): Promise<DatabaseInfo> {
     const settings = checkSettings(given);
     checkNames(settings.chain ?? {}, this.#entered.node.members, null);
+    checkMinimum(settings.chain ?? {}, this.#entered.node.members);
     return this.#create(name, { like: null, settings }, timeoutMs);
   }
 
@@ -180,6 +181,8 @@ export class NodeDatabases implements Databases {
       this.#entered.node.members,
       this.#chains.get(id)?.layout ?? null,
     );
+    if (others.chain !== undefined)
+      checkMinimum({ ...before.chain, ...others.chain }, this.#entered.node.members);
     // A group never changes its protocol.
     if (protocol !== undefined && protocol !== before.protocol)
       return this.#move(name, name, JSON.stringify(change));

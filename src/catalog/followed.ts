@@ -67,8 +67,9 @@ export class FollowedDatabases {
       const group = this.#byId.get(record.id)?.group ?? this.#add(node, record);
       this.#byId.set(record.id, { record, group });
       // A chain does not sleep. The node that makes one from a copy opens it after that.
-      if (record.settings.protocol === 'chain' && record.maker !== node.incarnation)
-        node.keepAwake(record.id, group);
+      // When others have given it up, it has no maker, but this node may still be copying.
+      const mayBeMine = record.maker === node.incarnation || record.maker === '';
+      if (record.settings.protocol === 'chain' && !mayBeMine) node.keepAwake(record.id, group);
       // Until it has its name, it is read and checked as a whole.
       node.limit(record.id, record.name === null ? DEFAULT_SETTINGS : record.settings);
     }

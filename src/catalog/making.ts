@@ -76,8 +76,9 @@ export async function makeDatabase(parts: MakingParts, source: Source): Promise<
   return prepare(parts, source, async (id) => {
     if (isMove) await closeOld(parts, id, replaces);
     await node.found(id, write);
-    const group = followed.get(id)?.group;
-    if (group === undefined) throw givenUp();
+    const made = followed.get(id);
+    if (made?.record.maker !== node.incarnation) throw givenUp();
+    const { group } = made;
     // From now on it is in use, and awake.
     await Promise.all([whenReplicated(parts, id, group), isForeign ? check(group) : null]);
     // The one that it is a copy of may have refused requests.
@@ -185,6 +186,11 @@ async function whenReplicated(
   let since: number | null = null;
   for (;;) {
     if (followed.get(id)?.record.maker !== node.incarnation) throw givenUp();
+    // The database that it replaces may be refusing requests meanwhile.
+    if (node.lacksNodes(id)) {
+      const text = 'Cannot make the database: its chain has too few members';
+      throw new QuorliteError('unavailable', `${text}. Start the nodes that are down`);
+    }
     const leader = group.leader();
     if (leader !== null && leader.id !== node.id)
       await group.transferLeadership(node.id, STEP_MS).catch(() => {});

@@ -292,6 +292,15 @@ export class DatabaseNode {
     });
   }
 
+  /** Whether a group is a chain that has fewer reachable nodes than its minimum. */
+  lacksNodes(group: GroupId): boolean {
+    const core = this.#node.host.groups.replica(group)?.core;
+    if (core?.protocol !== 'chain' || core.layout === null) return false;
+    const { order, joining, minimum } = core.layout;
+    const others = [...order, ...joining].filter((one) => this.isConnected(one.incarnation));
+    return others.length + 1 < minimum;
+  }
+
   /** Whether this node has no data but that of the catalog. */
   get isWitness(): boolean {
     return this.#node.host.self.role === 'witness';

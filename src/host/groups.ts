@@ -1,6 +1,7 @@
 import { assert, must } from '../base/assert.ts';
 import { NO_BYTES } from '../base/bytes.ts';
 import type { Clock, Timer } from '../base/clock.ts';
+import { QuorliteError } from '../base/errors.ts';
 import type { GroupId, Incarnation, NodeId } from '../base/ids.ts';
 import type { Calls } from '../peer/calls.ts';
 import type { Packet } from '../peer/transport.ts';
@@ -162,9 +163,13 @@ export class Groups {
     this.#wake(resident);
   }
 
-  /** This node has founded a group that it takes part in: nobody has used it. */
+  /** This node has founded a group that nobody has used. @throws {QuorliteError} `moved` */
   founded(group: GroupId, log: RestoredGroup): void {
-    const resident = must(this.#residents.get(group), () => `There is no group ${group}`);
+    const resident = this.#residents.get(group);
+    if (resident === undefined) {
+      this.#port.remove(group);
+      throw new QuorliteError('moved', 'this node was away, and others gave it up: try again');
+    }
     assert(resident.stage === 'asleep' && resident.log === null, () => `Group ${group} is used`);
     resident.log = log;
   }

@@ -1,0 +1,93 @@
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+
+import { CatalogTable } from '../../src/catalog/records.ts';
+import { DatabaseNode } from '../../src/db/open.ts';
+import type { WriteCopy } from '../../src/host/found-on-copy.ts';
+import { NodeHost } from '../../src/host/node-host.ts';
+import { open } from '../../src/index.ts';
+import type { Packet } from '../../src/peer/transport.ts';
+import { TestCluster, until } from './nodes.ts';
+import { execute, rows, workOf } from './sql.ts';
+
+const MS = 20_000;
+const LIMIT = { timeout: 30_000 };
+
+const cluster = await TestCluster.start(3);
+after(() => cluster[Symbol.asyncDispose]());
+const { databases } = cluster.node(0);
+await execute(databases.main, ['CREATE TABLE t AS SELECT 1 AS x']);
+
+function convert(chain: object): Promise<unknown> {
+  return databases.configure('main', { protocol: 'chain', chain }, MS);
+}
+
+function ordered(name: string, order: string): Promise<true> {
+  const chainOf = () => databases.known().find((one) => one.name === name)?.chain;
+  return until(`${name} to be ${order}`, () => chainOf()?.order.join(' ') === order || null);
+}
+
+test('a head that was replaced without its knowledge begins no transaction', async (t) => {
+  await databases.create('cut', MS, { protocol: 'chain', chain: { order: ['n3', 'n1', 'n2'] } });
+  await ordered('cut', 'n3 n1 n2');
+  const head = await cluster.node(2).databases.find('cut');
+  await execute(head, ['CREATE TABLE t AS SELECT 1 AS x']);
+  const onPacket = Reflect.get(NodeHost.prototype, 'onPacket');
+  function cut(this: NodeHost, from: string, packet: Packet): void {
+    if (from !== 'n3' && this.self.id !== 'n3') onPacket.call(this, from, packet);
+  }
+  t.mock.method(NodeHost.prototype, 'onPacket', cut);
+  await ordered('cut', 'n1 n2');
+  await execute(await databases.find('cut'), ['UPDATE t SET x = 2']);
+  const work = workOf(['BEGIN IMMEDIATE', 'SELECT x FROM t'], { rows: true });
+  const begun = head.execute({ work, mayStayOpen: true, timeoutMs: 500, forward: true });
+  await assert.rejects(begun, { code: 'unknown-outcome' });
+  t.mock.restoreAll();
+  await ordered('cut', 'n3 n1 n2');
+  assert.deepEqual(await rows(head, 'SELECT x FROM t'), [[2]]);
+});
+
+for (const sql of ["UPDATE databases SET maker = ''", 'DELETE FROM databases']) {
+  test(`a copy that others give up meanwhile fails with an error: ${sql}`, async (t) => {
+    const changes = t.mock.method(CatalogTable.prototype, 'change');
+    const found = Reflect.get(DatabaseNode.prototype, 'found');
+    function late(this: DatabaseNode, group: number, write: WriteCopy): Promise<void> {
+      return found.call(this, group, async (path) => {
+        const index = await write(path);
+        const table = changes.mock.calls[0]?.this as CatalogTable;
+        await table.change([[`${sql} WHERE id = ${group}`]], MS);
+        await databases.list(MS);
+        return index;
+      });
+    }
+    t.mock.method(DatabaseNode.prototype, 'found', late);
+    await assert.rejects(convert({}), { code: 'moved' });
+    await execute(databases.main, ['UPDATE t SET x = 1']);
+  });
+}
+
+test('a minimum that the chain cannot reach is refused', async () => {
+  const create = (chain: object) => databases.create('few', MS, { protocol: 'chain', chain });
+  await assert.rejects(create({ minimum: 4 }), /minimum is 4, but it can have only 3/);
+  await create({ minimum: 3 });
+  await assert.rejects(databases.configure('few', { chain: { length: 2 } }, MS), /only 2/);
+});
+
+test('a conversion that lacks nodes ends, and the old database goes on', LIMIT, async () => {
+  await cluster.stop(2);
+  await assert.rejects(convert({ order: ['n1', 'n3'] }), { code: 'unavailable' });
+  await execute(databases.main, ['UPDATE t SET x = 1']);
+});
+
+test('a node that is not in the chain of main opens, and is ready', LIMIT, async () => {
+  await convert({ order: ['n1', 'n2'] });
+  const listen = cluster.peerAddress(4);
+  await using db = await open({
+    directory: cluster.directory(3),
+    listen: cluster.peerAddress(3),
+    join: [cluster.peerAddress(0)],
+    http: { listen },
+  });
+  await db.execute`UPDATE t SET x = 3`;
+  assert.match(await (await fetch(`http://${listen}/readyz?sync`)).text(), /sync ok\s.*db ok/);
+});
