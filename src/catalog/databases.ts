@@ -200,6 +200,7 @@ export class NodeDatabases implements Databases {
   async rename(name: string, to: string, timeoutMs: number): Promise<void> {
     checkName(to);
     keepMain(name, 'rename');
+    this.#needData();
     await this.#catchUp(timeoutMs);
     this.#get(name);
     this.#keepFree(to);
