@@ -44,3 +44,8 @@ test('place() keeps the members in their order, and replaces one that is down', 
   const healthy = NODES.filter(({ id }) => id !== 'a3');
   assert.match(idsOf(placed({ length: 3 }, { members, healthy })).join(' '), /^a2 a1 [bc]\d$/);
 });
+
+test('place() chooses other nodes when all that are named have left the cluster', () => {
+  assert.deepEqual(idsOf(placed({ order: ['gone', 'b2', 'a1'] })), ['b2', 'a1']);
+  assert.equal(placed({ order: ['gone', 'lost'] }).length, 2);
+});

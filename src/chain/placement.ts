@@ -18,9 +18,9 @@ export interface Candidates {
 /** The nodes that a chain should have, from head to tail. The nodes of a zone are neighbours. */
 export function place(policy: ChainPolicy, candidates: Candidates): readonly Member[] {
   const { key, nodes, healthy, members } = candidates;
-  if (policy.order.length > 0) {
-    return policy.order.flatMap((id) => nodes.filter((node) => node.id === id));
-  }
+  const named = policy.order.flatMap((id) => nodes.filter((node) => node.id === id));
+  // If all named nodes leave the cluster, the data must move to others.
+  if (named.length > 0) return named;
   const preference = (node: Member): number => {
     if (!includes(healthy, node)) return members.length + 1;
     const at = members.findIndex(({ incarnation }) => incarnation === node.incarnation);
@@ -30,13 +30,14 @@ export function place(policy: ChainPolicy, candidates: Candidates): readonly Mem
   const known = [...new Set(nodes.map(({ zone }) => zone))];
   const zones =
     policy.zones.length > 0 ? policy.zones : rank(key, known, String).slice(0, policy.zoneCount);
-  if (zones.length === 0) return first(ranked, policy.length);
   const chosen = zones.flatMap((text) => {
     const { name, length } = parseZone(text);
     const inZone = ranked.filter(({ zone }) => zone === name);
     return first(inZone, length ?? policy.length);
   });
-  return [...new Set(chosen)];
+  return zones.length === 0
+    ? first(ranked, policy.length || policy.order.length)
+    : [...new Set(chosen)];
 }
 
 /** Whether a node of the cluster can be a member of chains. */

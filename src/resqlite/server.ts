@@ -7,8 +7,10 @@ import { QuorliteError } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
 import { NodeDisk, RaftNode, type RaftNodeOptions, TcpTransport } from '../consensus/index.ts';
 import { makeServer } from '../grpc/listener.ts';
+import { limitCalls } from '../serve/grpc/limits.ts';
 import { type ResqliteRequest, resqliteServices } from '../serve/grpc/resqlite.ts';
 import { NotLeaderError } from '../serve/grpc/status.ts';
+import { BodyRoom } from '../serve/http/body-room.ts';
 import { replaceFile } from '../storage/replace-file.ts';
 import { MachineWithFunctions } from './functions.ts';
 import { KEY_METADATA, MEMBERS_METADATA, REMOVE_COMMAND } from './protocol.ts';
@@ -16,6 +18,10 @@ import type { Outcome } from './statement-machine.ts';
 
 /** Further connections of clients are closed at once. */
 const CONNECTIONS_MAX = 1024;
+const CALLS_MAX = 4096;
+
+/** For all incomplete requests together, and for all responses that clients have not read. */
+const BUFFERED_BYTES_MAX = 268_435_456;
 
 /** How long answers may take to leave once the node has stopped. */
 const GRACE_MS = 1000;
@@ -41,7 +47,12 @@ export async function startServer(options: ServerOptions): Promise<Server> {
     async (request) => answer(await opening, machine, request),
     options.logger,
   );
-  const injector = makeServer({ services }).createConnectionInjector(
+  const limited = limitCalls({
+    callsMax: CALLS_MAX,
+    arriving: new BodyRoom(BUFFERED_BYTES_MAX),
+    untaken: new BodyRoom(BUFFERED_BYTES_MAX),
+  });
+  const injector = makeServer({ services, interceptors: [limited] }).createConnectionInjector(
     ServerCredentials.createInsecure(),
   );
   const sockets = new Set<Socket>();

@@ -72,8 +72,10 @@ test('limitCalls() stops reading a stream whose client takes no responses', asyn
   assert.ok(Buffer.concat(await stream.toArray()).length > 60 * 16_384);
 });
 
-test('limitCalls() refuses a call when too many are open', async () => {
+test('limitCalls() refuses a call when too many of its service are open', async () => {
   begin();
   begin();
   assert.match(await refusalOf(begin()), /too many calls are open \(limit 2\)/);
+  const other = begin({ ':path': '/proto_resqlite.ReSqlite/SendSqlCommand' }).end(REQUEST);
+  assert.ok(Buffer.concat(await other.toArray()).length > 1_000_000);
 });

@@ -16,6 +16,7 @@ import { statusOf } from './status.ts';
 
 /** Limits of all calls together. */
 export interface CallLimits {
+  /** For each service, so that calls which need no rights cannot keep the others out. */
   readonly callsMax: number;
   /** For messages that have not arrived completely. */
   readonly arriving: BodyRoom;
@@ -36,7 +37,7 @@ const COMPRESSED = {
 
 /** Ends calls that exceed `limits`. It must be the first interceptor of its server. */
 export function limitCalls({ callsMax, arriving, untaken }: CallLimits): ServerInterceptor {
-  let calls = 0;
+  const counts = new Map<string, { calls: number }>();
   return (method, call) => {
     const { stream, incomingEncoding } = call as unknown as BaseCall;
     const refuse = (what: string): void => {
@@ -63,13 +64,14 @@ export function limitCalls({ callsMax, arriving, untaken }: CallLimits): ServerI
       arriving.release(request);
     };
     limitDecoding(method.path, call);
-    calls++;
+    const count = countOf(counts, method.path);
+    count.calls++;
     stream.on('data', (bytes: Buffer) => {
       if (!arriving.hold(request, bytes.length)) request.giveUp();
     });
     stream.on('drain', () => untaken.release(response));
     stream.once('close', () => {
-      calls--;
+      count.calls--;
       arriving.release(request);
       untaken.release(response);
     });
@@ -77,7 +79,7 @@ export function limitCalls({ callsMax, arriving, untaken }: CallLimits): ServerI
       start: (start) => {
         start({
           onReceiveMetadata: (metadata, next) => {
-            if (calls > callsMax) refuse(`calls are open (limit ${callsMax})`);
+            if (count.calls > callsMax) refuse(`calls are open (limit ${callsMax})`);
             else if (incomingEncoding === 'identity') next(metadata);
             else call.sendStatus(COMPRESSED);
           },
@@ -99,6 +101,13 @@ export function limitCalls({ callsMax, arriving, untaken }: CallLimits): ServerI
       },
     });
   };
+}
+
+function countOf(counts: Map<string, { calls: number }>, path: string): { calls: number } {
+  const service = path.slice(0, path.lastIndexOf('/'));
+  const count = counts.get(service) ?? { calls: 0 };
+  counts.set(service, count);
+  return count;
 }
 
 /**
