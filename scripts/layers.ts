@@ -171,6 +171,9 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'serve',
     ],
   },
+  // `quorlite/craq`: objects in tables (`api`), or in stores on a host of their own, which applies
+  // commands as `consensus` does.
+  craq: { imports: ['base', 'chain', 'storage', 'peer', 'replica', 'host', 'consensus', 'api'] },
   // The shell splits scripts into statements (`sql`). `recover` is for a node that does not run, so
   // there is no API in between (`catalog`). Its help names all permissions (`access`).
   cli: {
@@ -189,6 +192,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'library',
       'client',
       'resqlite',
+      'craq',
     ],
   },
   // Types for modules with functions (`functions`).

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 
 import { addCommand } from './command.ts';
+import { addCraqCommands } from './craq/commands.ts';
 import { addDatabaseCommands } from './database/commands.ts';
 import {
   backupOptions,
@@ -53,6 +54,7 @@ function addServers(program: Command, onExit: (code: number) => void): void {
   );
   addRqlitedCommand(program, onExit);
   addResqliteCommand(program, onExit);
+  addCraqCommands(program, onExit);
   addCommand(
     program,
     {

@@ -6,6 +6,7 @@ import { type OpenedNode, openNode } from '../host/open-node.ts';
 import type { Answer } from '../peer/calls.ts';
 import type { Replica } from '../replica/replica.ts';
 import { CommandMachine } from './command-machine.ts';
+import { FileState } from './file-state.ts';
 import { hostOptions, type RaftNodeOptions } from './options.ts';
 import { Proposer } from './proposer.ts';
 
@@ -66,7 +67,7 @@ export class RaftNode implements AsyncDisposable {
     self.#opened = await openNode({
       ...hostOptions(options),
       openMachine: (_group, place) => {
-        machine = new CommandMachine(options.machine, place);
+        machine = new CommandMachine(new FileState(options.machine, place));
         return Promise.resolve(machine);
       },
       events: {

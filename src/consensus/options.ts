@@ -36,7 +36,7 @@ export interface RaftNodeOptions {
 
 /** Completes the options. @throws {QuorliteError} `configuration` */
 export function hostOptions(
-  given: RaftNodeOptions,
+  given: Omit<RaftNodeOptions, 'machine'>,
 ): Omit<OpenNodeOptions, 'openMachine' | 'events'> {
   const { address = null, founders = [], join = [] } = given;
   const { electionTimeoutMs = 1000, compactBytes = 32 * 1024 * 1024 } = given;

@@ -5,7 +5,8 @@ import { Metadata, ServerCredentials } from '@grpc/grpc-js';
 import { decodeText } from '../base/bytes.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
-import { NodeDisk, RaftNode, type RaftNodeOptions, TcpTransport } from '../consensus/index.ts';
+import { NodeDisk, RaftNode, type RaftNodeOptions } from '../consensus/index.ts';
+import { SharedTransport } from '../consensus/shared-transport.ts';
 import { makeServer } from '../grpc/listener.ts';
 import { limitCalls } from '../serve/grpc/limits.ts';
 import { type ResqliteRequest, resqliteServices } from '../serve/grpc/resqlite.ts';
@@ -16,15 +17,11 @@ import { MachineWithFunctions } from './functions.ts';
 import { KEY_METADATA, MEMBERS_METADATA, REMOVE_COMMAND } from './protocol.ts';
 import type { Outcome } from './statement-machine.ts';
 
-/** Further connections of clients are closed at once. */
-const CONNECTIONS_MAX = 1024;
+/** Further calls are refused. */
 const CALLS_MAX = 4096;
 
 /** For all incomplete requests together, and for all responses that clients have not read. */
 const BUFFERED_BYTES_MAX = 268_435_456;
-
-/** How long answers may take to leave once the node has stopped. */
-const GRACE_MS = 1000;
 
 /** How a node is started. Its id is its address. */
 export interface ServerOptions extends Omit<RaftNodeOptions, 'machine' | 'ports' | 'id'> {
@@ -55,26 +52,14 @@ export async function startServer(options: ServerOptions): Promise<Server> {
   const injector = makeServer({ services, interceptors: [limited] }).createConnectionInjector(
     ServerCredentials.createInsecure(),
   );
-  const sockets = new Set<Socket>();
-  const onHttp2 = (socket: Socket): void => {
-    sockets.add(socket.once('close', () => sockets.delete(socket)));
-    if (sockets.size > CONNECTIONS_MAX) socket.destroy();
-    else injector.injectConnection(socket);
+  const clients = {
+    accept: (socket: Socket) => injector.injectConnection(socket),
+    close: () => injector.destroy(),
   };
-  /** Its listener closes only when the connections of clients have closed, too. */
-  class SharedTransport extends TcpTransport {
-    override close(): Promise<void> {
-      injector.destroy();
-      const grace = setTimeout(() => {
-        for (const socket of sockets) socket.destroy();
-      }, GRACE_MS);
-      return super.close().finally(() => clearTimeout(grace));
-    }
-  }
   const opening: Promise<RaftNode> = RaftNode.open({
     ...options,
     machine,
-    ports: { transport: (tcp) => new SharedTransport({ ...tcp, onHttp2 }) },
+    ports: { transport: (tcp) => new SharedTransport(tcp, clients) },
   });
   const node = await opening;
   const stop = async (): Promise<void> => {

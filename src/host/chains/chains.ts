@@ -101,7 +101,10 @@ export class Chains {
     if (replica?.isLeader === true) {
       this.#coordinator = new Coordinator({
         catalog: () => this.#catalog,
-        cluster: () => replica.raft.settledConfig?.members ?? [],
+        cluster: () => {
+          const members = replica.raft.settledConfig?.members ?? [];
+          return members.filter((node) => this.#catalog.excludes?.(node) !== true);
+        },
         isConnected: (node) =>
           node.incarnation === incarnation || includes(this.#ports.transport.connected(), node),
         leaseMs: this.#leaseMs,

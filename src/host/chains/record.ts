@@ -1,6 +1,7 @@
 import type { ChainPolicy } from '../../base/chain-policy.ts';
 import type { GroupId, Incarnation } from '../../base/ids.ts';
 import type { Layout } from '../../chain/layout.ts';
+import type { Member } from '../../raft/config.ts';
 
 /** What the catalog says about a chain. */
 export interface ChainRecord {
@@ -16,6 +17,8 @@ export interface ChainCatalog {
   readonly records: ReadonlyMap<GroupId, ChainRecord>;
   /** The records have every change up to this entry of the catalog's log. */
   readonly index: number;
+  /** Whether a node is kept out of all chains, whatever their policy. */
+  readonly excludes?: (node: Member) => boolean;
   /**
    * Stores each layout whose revision follows the stored one. Calls `done` when this node has the
    * result, or when it has failed.

@@ -1,0 +1,63 @@
+import type { Command } from 'commander';
+
+import { addGoCommand, addGroup, type GoCommandSpec } from '../command.ts';
+
+const COMMON = `
+":1234" means 127.0.0.1:1234. There are no users and no encryption. See docs/key-value.md.
+`;
+
+const COMMANDS: readonly Omit<GoCommandSpec, 'about'>[] = [
+  {
+    name: 'coordinator',
+    summary: 'Keep the order of a chain, and pass writes to its head.',
+    usage: '[flags]',
+    notes: `Flags:
+  -a ADDRESS     where it listens (default: :1234)
+  -p ADDRESS     where other processes reach it (default: as -a)
+  -c ADDRESS     another coordinator, to run several for one chain
+  -f DIRECTORY   where it keeps its files (default: craq-coordinator-<port>)
+`,
+    run: async (all) => (await import('./processes.ts')).runCoordinator(all),
+  },
+  {
+    name: 'node',
+    summary: 'Store objects as a member of a chain.',
+    usage: '[flags]',
+    notes: `Flags:
+  -a ADDRESS      where it listens (default: :1235)
+  -p ADDRESS      where other processes reach it (default: as -a)
+  -c ADDRESS      the coordinator (default: :1234)
+  -f DIRECTORY    where it keeps its files (default: craq.db)
+  -store NAME     sqlite (default), lmdb, memory, or the path of a module
+  -versions WHEN  load version numbers at "start" (default) or on "demand"
+`,
+    run: async (all) => (await import('./processes.ts')).runNode(all),
+  },
+  {
+    name: 'client',
+    summary: 'Read and write objects.',
+    usage: '[flags] <command>',
+    notes: `Commands:
+  read KEY [VERSION]   readall   version KEY
+  write|append|prepend KEY VALUE   delete KEY
+  increment|decrement KEY [AMOUNT]   test-and-set KEY VERSION VALUE
+  status   remove NODE
+
+Flags:
+  -c ADDRESS            the coordinator, or a node, for writes (default: :1234)
+  -n ADDRESS            the node for reads (default: :1235)
+  -eventual             read any committed version
+  -max-staleness-ms N   read a version that was current at most N ms ago
+  -max-lag N            read a version that lacks at most N entries of the log
+`,
+    run: async (all) => (await import('./client.ts')).runClient(all),
+  },
+];
+
+/** Adds `craq` and its commands, whose flags are those of go-craq. */
+export function addCraqCommands(program: Command, onExit: (code: number) => void): void {
+  const group = addGroup(program, 'craq', 'Run a key-value chain, as go-craq does.');
+  for (const spec of COMMANDS) {
+    addGoCommand(group, { ...spec, about: 'see below', notes: spec.notes + COMMON }, onExit);
+  }
+}

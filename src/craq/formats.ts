@@ -1,0 +1,35 @@
+/** Messages and stored objects, version 1; see docs/key-value.md. */
+
+import { ByteReader, ByteWriter, decodeText, encodeText } from '../base/bytes.ts';
+import type { Item } from './operations.ts';
+
+/** JSON in which each field `value` is Base64. */
+export function encodeJson(message: unknown): Uint8Array {
+  // A Buffer turns itself into a list of numbers before a replacer sees it, so look at its parent.
+  const text = JSON.stringify(message, (_name, part: { value?: unknown } | null | undefined) =>
+    part?.value instanceof Uint8Array
+      ? { ...part, value: Buffer.from(part.value).toString('base64') }
+      : part,
+  );
+  return encodeText(text);
+}
+
+/** The reverse. @throws {SyntaxError} */
+export function decodeJson(bytes: Uint8Array): unknown {
+  return JSON.parse(decodeText(bytes), (name, part: unknown) =>
+    name === 'value' && typeof part === 'string' ? Buffer.from(part, 'base64') : part,
+  );
+}
+
+/** An object as a store keeps it. */
+export function encodeItem({ version, value }: Item): Uint8Array {
+  const writer = new ByteWriter().varint(version);
+  return (value === null ? writer : writer.blob(value)).view();
+}
+
+/** The reverse; `bytes` is null for a key that was never written. */
+export function decodeItem(key: string, bytes: Uint8Array | null): Item {
+  if (bytes === null) return { key, version: 0, value: null };
+  const reader = new ByteReader(bytes);
+  return { key, version: reader.varint(), value: reader.left > 0 ? reader.blob() : null };
+}

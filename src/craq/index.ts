@@ -1,0 +1,24 @@
+/** `quorlite/craq`: versioned objects on chains. See docs/key-value.md. */
+
+export { type ErrorCode, QuorliteError } from '../base/errors.ts';
+export type { Consistency, KeyValue, Transaction, Value, Write } from './key-value.ts';
+export type { Committed, Item } from './operations.ts';
+
+// In the databases of a cluster.
+export { chainOf, type KeyValueOptions, openKeyValue } from './table/chain-set.ts';
+
+// In stores, on processes of their own.
+export { CraqClient, type CraqClientOptions } from './node/client.ts';
+export type { ChainStatus } from './node/protocol.ts';
+export {
+  type CoordinatorOptions,
+  type CraqProcess,
+  type NodeOptions,
+  startCoordinator,
+  startNode,
+} from './node/start.ts';
+export { storeCases } from './stores/cases.ts';
+export { lmdbStore } from './stores/lmdb.ts';
+export { memoryStore } from './stores/memory.ts';
+export { sqliteStore } from './stores/sqlite.ts';
+export type { OpenStore, Store } from './stores/store.ts';

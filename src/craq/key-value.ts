@@ -1,0 +1,210 @@
+import { must } from '../base/assert.ts';
+import { encodeText, NO_BYTES } from '../base/bytes.ts';
+import { QuorliteError } from '../base/errors.ts';
+import {
+  type Change,
+  checkCount,
+  checkKey,
+  checkSets,
+  type Committed,
+  compareKeys,
+  errorOf,
+  type Failure,
+  integerOf,
+  type Item,
+  type Sets,
+} from './operations.ts';
+
+/** A string is stored as UTF-8. */
+export type Value = string | Uint8Array;
+
+/** How old an answer may be. Without any field, a read is strong (linearizable). */
+export interface Consistency {
+  /** Any committed version will do. */
+  readonly eventual?: boolean;
+  /** The answer has everything that was committed this long ago. */
+  readonly maxStalenessMs?: number;
+  /** The answer lacks at most this many entries of the chain's log. */
+  readonly maxLag?: number;
+}
+
+/** One write of a transaction. */
+export type Write =
+  | { readonly kind: 'write' | 'append' | 'prepend'; readonly key: string; readonly value: Value }
+  | { readonly kind: 'increment'; readonly key: string; readonly by: number }
+  | { readonly kind: 'delete'; readonly key: string };
+
+/** If all versions of `compare` are current, does the writes in order, and then the reads. */
+export interface Transaction extends Partial<Omit<Sets, 'write'>> {
+  readonly write?: readonly Write[];
+}
+
+/** Where the objects are. */
+export interface Objects {
+  transact(sets: Sets): Promise<Committed | Failure>;
+  read(key: string, consistency: Consistency): Promise<Item>;
+  /** Includes deleted objects, in any order. */
+  readAll(consistency: Consistency): Promise<Item[]>;
+}
+
+/**
+ * Versioned objects. Each write is one request, takes effect at most once, and increases the
+ * version of its key by one. See docs/key-value.md.
+ */
+export class KeyValue {
+  readonly #objects: Objects;
+
+  constructor(objects: Objects) {
+    this.#objects = objects;
+  }
+
+  /**
+   * Reads an object. Its value is null if it does not exist.
+   *
+   * @throws {QuorliteError} `not-kept` if `version` is given and is not the current one
+   * @example
+   * const { value, version } = await kv.read('hello', { maxStalenessMs: 500 });
+   */
+  async read(
+    key: string,
+    options: Consistency & { readonly version?: number } = {},
+  ): Promise<Item> {
+    checkKey(key);
+    const item = await this.#objects.read(key, checked(options));
+    const { version = item.version } = options;
+    if (version === item.version) return item;
+    const reason = version < item.version ? 'it was replaced' : 'it does not exist';
+    const text = `Cannot read version ${version} of "${key}": ${reason}`;
+    throw new QuorliteError('not-kept', `${text}; the current version is ${item.version}`);
+  }
+
+  /**
+   * Reads all objects, ordered by key. It reads them in pages, so the result is not a snapshot.
+   *
+   * @example
+   * for (const { key, value } of await kv.readAll()) console.log(key, value);
+   */
+  async readAll(options: Consistency = {}): Promise<Item[]> {
+    const items = await this.#objects.readAll(checked(options));
+    return items.filter(({ value }) => value !== null).sort((a, b) => compareKeys(a.key, b.key));
+  }
+
+  /**
+   * Sets the value, and returns the new version.
+   *
+   * @example
+   * await kv.write('hello', 'world');
+   */
+  write(key: string, value: Value): Promise<number> {
+    return this.#change({ kind: 'write', key, value });
+  }
+
+  /**
+   * Removes the value, and returns the new version. The key keeps its version counter.
+   *
+   * @example
+   * await kv.delete('hello');
+   */
+  delete(key: string): Promise<number> {
+    return this.#change({ kind: 'delete', key });
+  }
+
+  /**
+   * Adds bytes at the end, and returns the new version. A missing object counts as empty.
+   *
+   * @example
+   * await kv.append('hello', '!');
+   */
+  append(key: string, value: Value): Promise<number> {
+    return this.#change({ kind: 'append', key, value });
+  }
+
+  /**
+   * Adds bytes at the start, and returns the new version.
+   *
+   * @example
+   * await kv.prepend('hello', 'big ');
+   */
+  prepend(key: string, value: Value): Promise<number> {
+    return this.#change({ kind: 'prepend', key, value });
+  }
+
+  /**
+   * Adds to a decimal integer, and returns the sum. A missing object counts as 0.
+   *
+   * @example
+   * const visits = await kv.increment('visits');
+   */
+  async increment(key: string, by = 1): Promise<number> {
+    const result = await this.transact({ write: [{ kind: 'increment', key, by }], read: [key] });
+    return integerOf(must(result?.items[0]?.value, () => 'An increment has no result'));
+  }
+
+  /**
+   * Subtracts from a decimal integer, and returns the difference.
+   *
+   * @example
+   * const left = await kv.decrement('stock', 3);
+   */
+  decrement(key: string, by = 1): Promise<number> {
+    return this.increment(key, -by);
+  }
+
+  /**
+   * Writes only if the key has this version. Returns the new version, or null if it has another.
+   *
+   * @example
+   * const isFirst = (await kv.testAndSet('owner', 0, 'me')) !== null;
+   */
+  async testAndSet(key: string, version: number, value: Value): Promise<number | null> {
+    const compare = [{ key, version }];
+    const result = await this.transact({ compare, write: [{ kind: 'write', key, value }] });
+    return result?.versions[0] ?? null;
+  }
+
+  /**
+   * Runs a transaction atomically. Returns null, and changes nothing, if a comparison fails.
+   *
+   * @throws {QuorliteError} `invalid-request` if the keys are in different chains
+   * @example
+   * await kv.transact({ write: [{ kind: 'delete', key: '{ann}cart' }], read: ['{ann}total'] });
+   */
+  async transact({ compare = [], write = [], read = [] }: Transaction): Promise<Committed | null> {
+    const sets = { compare, write: write.map(changeOf), read };
+    checkSets(sets);
+    const outcome = await this.#objects.transact(sets);
+    if (outcome === 'conflict') return null;
+    if (typeof outcome === 'string') throw errorOf(outcome);
+    return outcome;
+  }
+
+  async #change(write: Write): Promise<number> {
+    const result = await this.transact({ write: [write] });
+    return must(result?.versions[0], () => 'A write has no version');
+  }
+}
+
+/** Calls `page` with the last key of each page, until a page is empty. */
+export async function* pagesOf(page: (after: string) => Promise<Item[]>): AsyncGenerator<Item[]> {
+  for (let items = await page(''); items.length > 0; items = await page(items.at(-1)?.key ?? '')) {
+    yield items;
+  }
+}
+
+/** Whether a read must be linearizable. */
+export function isStrong({ eventual, maxLag, maxStalenessMs }: Consistency): boolean {
+  return maxStalenessMs === 0 || (eventual !== true && (maxLag ?? maxStalenessMs) === undefined);
+}
+
+function checked(consistency: Consistency): Consistency {
+  checkCount('maxLag', consistency.maxLag ?? 0);
+  checkCount('maxStalenessMs', consistency.maxStalenessMs ?? 0);
+  return consistency;
+}
+
+function changeOf(write: Write): Change {
+  const { kind, key } = write;
+  if (kind === 'delete') return { kind, key, value: NO_BYTES };
+  const value = kind === 'increment' ? String(write.by) : write.value;
+  return { kind, key, value: typeof value === 'string' ? encodeText(value) : value };
+}

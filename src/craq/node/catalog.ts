@@ -1,0 +1,57 @@
+import { NO_BYTES } from '../../base/bytes.ts';
+import { DEFAULT_POLICY } from '../../base/chain-policy.ts';
+import type { Layout } from '../../chain/layout.ts';
+import type { Proposer } from '../../consensus/proposer.ts';
+import type { StateMachine } from '../../consensus/state-machine.ts';
+import type { Chains } from '../../host/chains/chains.ts';
+import { FIRST_GROUP } from '../../host/node-ports.ts';
+import type { Replica } from '../../replica/replica.ts';
+import { decodeJson, encodeJson } from '../formats.ts';
+import { ATTEMPT_MS } from './protocol.ts';
+
+/** All nodes are members. As in go-craq, the last one still takes writes. */
+const POLICY = { ...DEFAULT_POLICY, minimum: 1 };
+
+/** Whether a process is a coordinator, and so has no objects. */
+export function isCoordinator({ role }: { readonly role: string }): boolean {
+  return role === 'voter';
+}
+
+/** The catalog of a cluster with one chain: its layout. Coordinators vote on it, nodes copy it. */
+export class Catalog implements StateMachine {
+  layout: Layout | null = null;
+  #isClosed = false;
+
+  apply(command: Uint8Array): Uint8Array {
+    const next = decodeJson(command) as Layout;
+    if (next.revision === (this.layout?.revision ?? 0) + 1) this.layout = next;
+    return NO_BYTES;
+  }
+
+  snapshot(): Uint8Array {
+    return encodeJson(this.layout);
+  }
+
+  restore(snapshot: Uint8Array): void {
+    this.layout = decodeJson(snapshot) as Layout | null;
+  }
+
+  /** Passes the layout to `chains`, now and after each entry, until `close`. */
+  feed(chains: Chains, replica: Replica, proposer: Proposer): void {
+    if (this.#isClosed) return;
+    chains.follow({
+      records: new Map([[FIRST_GROUP, { policy: POLICY, layout: this.layout, maker: null }]]),
+      excludes: isCoordinator,
+      index: replica.applied,
+      save: (layouts, done) => {
+        const command = encodeJson(layouts.get(FIRST_GROUP));
+        proposer.propose({ key: '', command }, ATTEMPT_MS, done);
+      },
+    });
+    replica.whenApplied(replica.applied + 1, () => this.feed(chains, replica, proposer));
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+}

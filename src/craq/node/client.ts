@@ -1,0 +1,171 @@
+import { once } from 'node:events';
+import { type ClientHttp2Session, connect, type IncomingHttpStatusHeader } from 'node:http2';
+import { buffer } from 'node:stream/consumers';
+import { setTimeout } from 'node:timers/promises';
+
+import { type ErrorCode, messageOf, QuorliteError } from '../../base/errors.ts';
+import type { Address } from '../../base/ids.ts';
+import { newKey } from '../../consensus/kept-results.ts';
+import { decodeJson, encodeJson } from '../formats.ts';
+import { KeyValue, pagesOf } from '../key-value.ts';
+import type { Item } from '../operations.ts';
+import { type ChainStatus, parseError, PATH, type Request } from './protocol.ts';
+
+const RETRY_MS = 50;
+const TRANSIENT: readonly ErrorCode[] = [
+  'no-leader',
+  'not-leader',
+  'not-ready',
+  'unavailable',
+  'overloaded',
+  'unknown-outcome',
+];
+
+/** The options of a `CraqClient`. */
+export interface CraqClientOptions {
+  /** `host:port` of the node that answers reads. */
+  readonly node: Address;
+  /** The process that takes writes. Default: `node`. */
+  readonly coordinator?: Address;
+  /** How long a request may take, with its repetitions. Default: 10 seconds. */
+  readonly timeoutMs?: number;
+}
+
+/**
+ * A client of `quorlite craq` processes. It connects when it is first used.
+ *
+ * @example
+ * const kv = new CraqClient({ node: '127.0.0.1:1235' });
+ * await kv.write('hello', 'world');
+ * kv.close();
+ */
+export class CraqClient extends KeyValue {
+  readonly #reads: Connection;
+  readonly #writes: Connection;
+
+  constructor({ node, coordinator = node, timeoutMs = 10_000 }: CraqClientOptions) {
+    const reads = new Connection(node, timeoutMs);
+    const writes = new Connection(coordinator, timeoutMs);
+    super({
+      transact: (sets) => writes.ask({ kind: 'transact', id: newKey(), sets }),
+      read: (key, consistency) => reads.ask({ kind: 'read', key, consistency }),
+      readAll: async (consistency) => {
+        const pages = pagesOf((key) => reads.ask<Item[]>({ kind: 'page', key, consistency }));
+        const all: Item[] = [];
+        for await (const items of pages) all.push(...items);
+        return all;
+      },
+    });
+    this.#reads = reads;
+    this.#writes = writes;
+  }
+
+  /**
+   * Returns the members of the chain.
+   *
+   * @example
+   * const [head] = (await kv.status()).order;
+   */
+  status(): Promise<ChainStatus> {
+    return this.#writes.ask({ kind: 'status' });
+  }
+
+  /**
+   * Removes a node permanently. If it runs, it stops.
+   *
+   * @example
+   * await kv.remove('127.0.0.1:1236');
+   */
+  async remove(node: string): Promise<void> {
+    await this.#writes.ask({ kind: 'remove', node });
+  }
+
+  /**
+   * Closes the connections. Requests that are under way fail.
+   *
+   * @example
+   * kv.close();
+   */
+  close(): void {
+    this.#reads.close();
+    this.#writes.close();
+  }
+}
+
+class Connection {
+  readonly #address: Address;
+  readonly #timeoutMs: number;
+  #session: ClientHttp2Session | null = null;
+  #hasConnected = false;
+  #isClosed = false;
+
+  constructor(address: Address, timeoutMs: number) {
+    this.#address = address;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  async ask<T>(request: Request): Promise<T> {
+    const signal = AbortSignal.timeout(this.#timeoutMs);
+    let unknown: QuorliteError | null = null;
+    let last: QuorliteError | null = null;
+    for (;;) {
+      try {
+        return (await this.#attempt(request, signal)) as T;
+      } catch (cause) {
+        const error = QuorliteError.from(cause, 'address');
+        if (error.code === 'unknown-outcome') unknown = error;
+        // The reason of an earlier attempt says more than the timeout.
+        if (last === null || !signal.aborted) last = error;
+      }
+      // An address that has never answered is probably wrong.
+      const mayRepeat = this.#hasConnected && TRANSIENT.includes(last.code);
+      if (mayRepeat) await setTimeout(RETRY_MS);
+      if (mayRepeat && !signal.aborted) continue;
+      // A later refusal does not undo an attempt that may have been applied.
+      if (unknown === null) throw last;
+      throw new QuorliteError(
+        'unknown-outcome',
+        `Cannot tell whether the request took effect: ${unknown.message}`,
+      );
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#session?.destroy();
+  }
+
+  async #attempt(request: Request, signal: AbortSignal): Promise<unknown> {
+    const session = this.#open();
+    const stream = session.request({ ':method': 'POST', ':path': PATH }, { signal });
+    try {
+      const response = once(stream.end(encodeJson(request)), 'response', { signal });
+      const body = buffer(stream).then((bytes) => {
+        if (bytes.length === 0) throw new Error('the connection was closed');
+        return bytes;
+      });
+      const [headers, bytes] = await Promise.all([response, body]);
+      if ((headers[0] as IncomingHttpStatusHeader)[':status'] === 200) return decodeJson(bytes);
+      throw parseError(String(bytes));
+    } catch (cause) {
+      if (cause instanceof QuorliteError) throw cause;
+      // The connection may be dead without being closed.
+      session.destroy();
+      const isUnknown = !stream.pending && ['transact', 'remove'].includes(request.kind);
+      const reason = signal.aborted ? 'timed out' : messageOf((cause as Error).cause ?? cause);
+      const remedy = 'Check that it runs and was not removed';
+      const text = `Cannot reach ${this.#address}: ${reason}. ${remedy}`;
+      throw new QuorliteError(isUnknown ? 'unknown-outcome' : 'unavailable', text, { cause });
+    }
+  }
+
+  #open(): ClientHttp2Session {
+    if (this.#isClosed) throw new QuorliteError('stopping', 'Cannot send: the client is closed');
+    if (this.#session?.closed === false && !this.#session.destroyed) return this.#session;
+    const limits = { maxSessionMemory: 256, peerMaxConcurrentStreams: 1 };
+    const session = connect(`http://${this.#address}`, limits, () => (this.#hasConnected = true));
+    // Each open stream gets the error, too.
+    this.#session = session.on('error', () => session.destroy());
+    return session;
+  }
+}

@@ -1,0 +1,35 @@
+/** What clients send: JSON over HTTP/2; see docs/key-value.md. */
+
+import { type ErrorCode, QuorliteError } from '../../base/errors.ts';
+import type { Consistency } from '../key-value.ts';
+import type { Sets } from '../operations.ts';
+
+/** Contains the version of the protocol. */
+export const PATH = '/craq/1';
+
+/** How long a process works on one request. The client repeats it. */
+export const ATTEMPT_MS = 2000;
+
+/** A request. All attempts of one transaction have the same `id`. */
+export type Request =
+  | { readonly kind: 'transact'; readonly id: string; readonly sets: Sets }
+  | { readonly kind: 'read' | 'page'; readonly key: string; readonly consistency?: Consistency }
+  | { readonly kind: 'remove'; readonly node: string }
+  | { readonly kind: 'status' };
+
+/** A chain as one process knows it. */
+export interface ChainStatus {
+  /** Identifies the chain; null until the process has joined it. */
+  readonly cluster: string | null;
+  readonly epoch: number;
+  /** The members, from head to tail. */
+  readonly order: readonly string[];
+  /** Nodes that are down or catching up. */
+  readonly joining: readonly string[];
+}
+
+/** The error for a text of the form `code: message`. */
+export function parseError(text: string): QuorliteError {
+  const [code, message = text] = text.split(/: (.*)/s);
+  return new QuorliteError(code as ErrorCode, message);
+}

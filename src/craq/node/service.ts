@@ -1,0 +1,153 @@
+import { QuorliteError } from '../../base/errors.ts';
+import { idsOf } from '../../chain/layout.ts';
+import { timeOfKey } from '../../consensus/kept-results.ts';
+import type { Proposer } from '../../consensus/proposer.ts';
+import type { OpenedNode } from '../../host/open-node.ts';
+import type { Answer } from '../../peer/calls.ts';
+import type { ReadOutcome } from '../../replica/outcome.ts';
+import type { Replica } from '../../replica/replica.ts';
+import { encodeJson } from '../formats.ts';
+import { type Consistency, isStrong } from '../key-value.ts';
+import { checkKey, checkSets, type Sets } from '../operations.ts';
+import type { StoreState } from '../stores/state.ts';
+import { type Catalog, isCoordinator } from './catalog.ts';
+import { ATTEMPT_MS, type ChainStatus, parseError, type Request } from './protocol.ts';
+
+/** What a process has once it has joined. */
+export interface ServiceParts {
+  readonly node: OpenedNode;
+  readonly catalog: Catalog;
+  /** Of the chain. */
+  readonly replica: Replica;
+  readonly proposer: Proposer;
+  readonly state: StoreState;
+}
+
+/** Answers the requests of clients. Each call is one attempt. */
+export class Service {
+  readonly #parts: ServiceParts;
+  /** The store has everything that was committed at this time. */
+  #freshMs = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: ServiceParts) {
+    this.#parts = parts;
+  }
+
+  async answer(request: Request): Promise<Uint8Array> {
+    switch (request.kind) {
+      case 'transact':
+        return await this.#transact(request.id, request.sets);
+      case 'read':
+      case 'page':
+        if (request.key !== '') checkKey(request.key);
+        await this.#catchUp(request.consistency ?? {});
+        return this.#read(request.kind, request.key);
+      case 'remove':
+        return await this.#remove(request.node);
+      case 'status':
+        return encodeJson(this.#status());
+      default:
+        throw new QuorliteError('invalid-request', 'Cannot use the request: its kind is unknown');
+    }
+  }
+
+  #transact(id: string, sets: Sets): Promise<Uint8Array> {
+    const { node, proposer } = this.#parts;
+    // Every member executes the command, so only checked fields may reach the log.
+    checkSets(sets);
+    const command = encodeJson({
+      compare: sets.compare.map(({ key, version }) => ({ key, version })),
+      write: sets.write.map(({ kind, key, value }) => ({ kind, key, value })),
+      read: sets.read,
+    });
+    if (typeof id !== 'string' || Number.isNaN(timeOfKey(id))) {
+      throw new QuorliteError(
+        'invalid-request',
+        'Cannot write: the id must be <milliseconds>-<random>',
+      );
+    }
+    if (node.host.config.members.length > 0 && node.host.config.members.every(isCoordinator)) {
+      throw new QuorliteError(
+        'membership',
+        'no nodes in the chain; start one with "quorlite craq node"',
+      );
+    }
+    return answerOf((answer) => {
+      proposer.propose({ key: id, command }, ATTEMPT_MS, (error, body) => {
+        if (error?.startsWith('no-leader:') !== true) answer(error, body);
+        else
+          answer(
+            `unavailable: Cannot write: the chain has no running head. ${this.#members()}`,
+            body,
+          );
+      });
+    });
+  }
+
+  /** Waits until the store is new enough. A bound that may be exceeded makes the read strong. */
+  async #catchUp(consistency: Consistency): Promise<void> {
+    const { node, replica, catalog } = this.#parts;
+    const { maxLag, maxStalenessMs = Infinity } = consistency;
+    const refusal = (code: 'no-data' | 'unavailable', reason: string): QuorliteError =>
+      new QuorliteError(
+        code,
+        `Cannot read from ${node.host.self.id}: ${reason}. ${this.#members()}`,
+      );
+    if (isCoordinator(node.host.self)) throw refusal('no-data', 'a coordinator has no objects');
+    const now = node.clock.now();
+    const isWithin =
+      now - this.#freshMs <= maxStalenessMs && (maxLag === undefined || replica.isWithin(maxLag));
+    if (!isStrong(consistency) && isWithin && catalog.layout !== null && !replica.isOutside) return;
+    const { kind } = await new Promise<ReadOutcome>(
+      (done) => void replica.read(now + ATTEMPT_MS, done),
+    );
+    if (kind === 'outside') throw refusal('unavailable', 'it is not in the chain');
+    if (kind !== 'ready')
+      throw refusal(
+        'unavailable',
+        'it is catching up, or cannot reach the coordinator or the tail',
+      );
+    this.#freshMs = Math.max(this.#freshMs, now);
+  }
+
+  #read(kind: 'read' | 'page', key: string): Uint8Array {
+    const { node, state } = this.#parts;
+    try {
+      return encodeJson(kind === 'read' ? state.get(key) : state.page(key));
+    } catch (cause) {
+      const error = QuorliteError.from(cause, 'disk');
+      node.host.fail(error);
+      throw error;
+    }
+  }
+
+  #remove(id: string): Promise<Uint8Array> {
+    const { order } = this.#status();
+    if (order.length === 1 && order[0] === id) {
+      throw new QuorliteError(
+        'membership',
+        `Cannot remove ${id}: only it has all objects. Add a node first`,
+      );
+    }
+    const { requests } = this.#parts.node.host;
+    return answerOf((answer) => {
+      requests.remove(id, 4 * ATTEMPT_MS, (error) => answer(error, encodeJson(null)));
+    });
+  }
+
+  #status(): ChainStatus {
+    const { node, catalog } = this.#parts;
+    const { epoch = 0, order = [], joining = [] } = catalog.layout ?? {};
+    return { cluster: node.host.cluster, epoch, order: idsOf(order), joining: idsOf(joining) };
+  }
+
+  #members(): string {
+    return `The members are: ${this.#status().order.join(', ') || 'none'}`;
+  }
+}
+
+function answerOf(start: (answer: Answer) => void): Promise<Uint8Array> {
+  return new Promise((resolve, reject) => {
+    start((error, body) => (error === null ? resolve(body) : reject(parseError(error))));
+  });
+}

@@ -1,0 +1,188 @@
+import { QuorliteError } from '../../base/errors.ts';
+import type { Address } from '../../base/ids.ts';
+import { CommandMachine } from '../../consensus/command-machine.ts';
+import { FileState } from '../../consensus/file-state.ts';
+import { hostOptions, type RaftNodeOptions } from '../../consensus/options.ts';
+import { Proposer } from '../../consensus/proposer.ts';
+import { SharedTransport } from '../../consensus/shared-transport.ts';
+import { CLUSTER_GROUP, FIRST_GROUP } from '../../host/node-ports.ts';
+import { type OpenedNode, openNode } from '../../host/open-node.ts';
+import { membersIn } from '../../host/resident.ts';
+import { claim } from '../stores/claim.ts';
+import { memoryStore } from '../stores/memory.ts';
+import { sqliteStore } from '../stores/sqlite.ts';
+import { StoreState, type VersionLoading } from '../stores/state.ts';
+import type { OpenStore, Store } from '../stores/store.ts';
+import { Catalog, isCoordinator } from './catalog.ts';
+import { CraqClient } from './client.ts';
+import { serveClients } from './http.ts';
+import { ATTEMPT_MS } from './protocol.ts';
+import { Service } from './service.ts';
+
+/** The options of `startCoordinator`. */
+export interface CoordinatorOptions extends Pick<
+  RaftNodeOptions,
+  'directory' | 'listen' | 'electionTimeoutMs' | 'compactBytes' | 'logger'
+> {
+  /** `host:port`, where clients and other processes reach this one. */
+  readonly address: Address;
+  /** A coordinator of the chain to join. Missing: this one starts a new chain. */
+  readonly coordinator?: Address | undefined;
+}
+
+/** The options of `startNode`. */
+export interface NodeOptions extends CoordinatorOptions {
+  readonly coordinator: Address;
+  /** Default: `sqliteStore`. */
+  readonly store?: OpenStore;
+  /** Default: `start`. */
+  readonly versions?: VersionLoading;
+}
+
+/** A running coordinator or node. */
+export interface CraqProcess {
+  /** Resolves when it has stopped: with the reason, or with null after a clean `close`. */
+  readonly stopped: Promise<Error | null>;
+  /** Stops it. A node leaves the chain first, and joins again at its next start. */
+  close(): Promise<void>;
+}
+
+/**
+ * Starts a coordinator. It keeps the order of the chain on disk, and passes writes to the head.
+ *
+ * @example
+ * const coordinator = await startCoordinator({ address: '127.0.0.1:1234', directory: 'c' });
+ */
+export function startCoordinator(options: CoordinatorOptions): Promise<CraqProcess> {
+  // It gets no entries of the chain, so its store stays empty.
+  return start({ ...options, role: 'voter', store: memoryStore, versions: 'demand' });
+}
+
+/**
+ * Starts a node. In the background it copies the objects, and then joins the chain as its tail.
+ *
+ * @example
+ * await startNode({ address: '127.0.0.1:1235', coordinator: '127.0.0.1:1234', directory: 'n' });
+ */
+export function startNode(options: NodeOptions): Promise<CraqProcess> {
+  const { store = sqliteStore, versions = 'start' } = options;
+  return start({ ...options, role: 'replica', store, versions });
+}
+
+interface Settings extends CoordinatorOptions, Required<Pick<NodeOptions, 'store' | 'versions'>> {
+  readonly role: 'voter' | 'replica';
+}
+
+async function start(options: Settings): Promise<CraqProcess> {
+  const { address, coordinator } = options;
+  const ending = Promise.withResolvers<Error | null>();
+  const catalog = new Catalog();
+  let layouts: CommandMachine;
+  let service: Service | null = null;
+  const clients = serveClients((request) => {
+    if (service !== null) return service.answer(request);
+    throw new QuorliteError(
+      'not-ready',
+      `Cannot use ${address}: it is not in a chain. Check its coordinator`,
+    );
+  });
+  const node: OpenedNode = await openNode({
+    ...hostOptions({ ...options, join: coordinator === undefined ? [] : [coordinator] }),
+    ports: { transport: (tcp) => new SharedTransport(tcp, clients) },
+    openMachine: (group, place) => {
+      if (group === FIRST_GROUP) return Promise.resolve(objects);
+      layouts = new CommandMachine(new FileState(catalog, place));
+      return Promise.resolve(layouts);
+    },
+    events: {
+      onEntered: ({ replica }) => {
+        catalog.feed(node.host.chains, replica, new Proposer(node, replica, layouts));
+        node.host.groups.add({ group: FIRST_GROUP, founders: [], staysAwake: true });
+      },
+      onAwake: ({ replica }) => {
+        const proposer = new Proposer(node, replica, objects);
+        service = new Service({ node, catalog, replica, proposer, state });
+      },
+      onAsleep: () => {},
+      onStopped: (error) => {
+        service = null;
+        ending.resolve(error);
+      },
+    },
+  });
+  const { store, state } = await openState(node, options);
+  const objects = new CommandMachine(state);
+  const stop = async (failure: Error | null): Promise<Error | null> => {
+    try {
+      await node.stop();
+      return failure;
+    } finally {
+      catalog.close();
+      // A deferred batch comes first.
+      await new Promise((resolve) => void setImmediate(resolve));
+      await store.close();
+    }
+  };
+  const stopped = ending.promise
+    .then(stop)
+    .catch((error: unknown) => QuorliteError.from(error, 'disk'));
+  node.start();
+  return {
+    stopped,
+    close: async () => {
+      ending.resolve(null);
+      await stopped;
+    },
+  };
+}
+
+/** Stops the node if it fails. */
+async function openState(
+  node: OpenedNode,
+  options: Settings,
+): Promise<{ store: Store; state: StoreState }> {
+  const defer = (flush: () => void): void => {
+    setImmediate(() => {
+      try {
+        flush();
+      } catch (error) {
+        node.host.fail(QuorliteError.from(error, 'disk'));
+      }
+    });
+  };
+  const place = { ...options, disk: node.disk, defer };
+  let store: Store | undefined;
+  try {
+    checkRole(node, options);
+    await checkChain(node, options);
+    store = await options.store(options.directory);
+    claim(store, node.host.self.incarnation, place);
+    return { store, state: new StoreState(store, place) };
+  } catch (error) {
+    await node.stop();
+    await store?.close();
+    throw error;
+  }
+}
+
+function checkRole({ host, storage }: OpenedNode, { role, directory }: Settings): void {
+  const known = membersIn(storage.restored(CLUSTER_GROUP)).find(({ id }) => id === host.self.id);
+  if (known === undefined || known.role === role || known.role === 'leaving') return;
+  const owner = isCoordinator(known) ? 'a coordinator' : 'a node';
+  throw new QuorliteError('configuration', `Cannot use ${directory}: it belongs to ${owner}`);
+}
+
+/** Without this check, a node would ignore its coordinator and return to its old chain. */
+async function checkChain(
+  { host }: OpenedNode,
+  { coordinator, directory }: CoordinatorOptions,
+): Promise<void> {
+  if (host.cluster === null || coordinator === undefined) return;
+  const client = new CraqClient({ node: coordinator, timeoutMs: ATTEMPT_MS });
+  // The coordinator may start later. The handshake then keeps different chains apart.
+  const { cluster } = await client.status().catch(() => host);
+  client.close();
+  if (cluster === host.cluster) return;
+  const reason = `${directory} belongs to another chain. Use its coordinator, or a new directory`;
+  throw new QuorliteError('wrong-cluster', `Cannot join ${coordinator}: ${reason}`);
+}

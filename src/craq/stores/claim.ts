@@ -1,0 +1,33 @@
+import { encodeText, equalBytes } from '../../base/bytes.ts';
+import { QuorliteError } from '../../base/errors.ts';
+import { replaceFile } from '../../storage/replace-file.ts';
+import type { StateOptions } from './state.ts';
+import type { Store } from './store.ts';
+
+const OWNER = 'owner';
+const FORMAT = 1;
+
+/**
+ * Ties a store and a data directory to each other. The log of one node does not fit the objects of
+ * another, and an empty store lacks what the log has dropped.
+ *
+ * @throws {QuorliteError} `configuration`
+ */
+export function claim(store: Store, incarnation: string, { disk, directory }: StateOptions): void {
+  const refuse = (reason: string): never => {
+    throw new QuorliteError('configuration', `Cannot use this store with ${directory}: ${reason}`);
+  };
+  const owner = encodeText(`${FORMAT} ${incarnation} ${store.isDurable ? 'durable' : 'volatile'}`);
+  const found = store.get(OWNER);
+  if (found === null ? store.keys('', 1).length > 0 : !equalBytes(found, owner)) {
+    refuse('it has data of another node, program or version. Give each node an empty store');
+  }
+  const path = `${directory}/store.owner`;
+  if (!disk.exists(path)) {
+    store.write(new Map([[OWNER, owner]]));
+    store.sync();
+    replaceFile(disk, path, owner);
+  } else if (!equalBytes(disk.readAll(path), owner) || (store.isDurable && found === null)) {
+    refuse('the node used another store before. Start it with that one, or add a new node');
+  }
+}

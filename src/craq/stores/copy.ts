@@ -1,0 +1,70 @@
+/** A copy of a store in a file. It is the same for all kinds of stores; see docs/key-value.md. */
+
+import { ByteReader, ByteWriter } from '../../base/bytes.ts';
+import { QuorliteError } from '../../base/errors.ts';
+import { checksum } from '../../storage/crc.ts';
+import type { Disk } from '../../storage/disk.ts';
+import { replaceFile } from '../../storage/replace-file.ts';
+
+/** `QKV` and the version. */
+const TAG = 0x01_56_4b_51;
+const HEADER_BYTES = 12;
+const BLOCK_BYTES = 1024 * 1024;
+
+type Records = Iterable<readonly [key: string, value: Uint8Array]>;
+
+/** Writes a copy durably, and returns its size. */
+export function writeCopy(disk: Disk, path: string, records: Records): number {
+  return replaceFile(disk, path, blocksOf(records));
+}
+
+/** Reads a copy block by block. @throws {QuorliteError} `corrupt` */
+export function* readCopy(disk: Disk, path: string): Generator<Map<string, Uint8Array>> {
+  const file = disk.open(path, 'existing');
+  let position = 0;
+  const refuse = (): never => {
+    throw new QuorliteError(
+      'corrupt',
+      `Cannot read ${path}: it is damaged, or a newer version wrote it`,
+    );
+  };
+  const take = (length: number): Uint8Array => {
+    if (position + length > file.size()) refuse();
+    const bytes = new Uint8Array(length);
+    position += file.read(bytes, position);
+    return bytes;
+  };
+  try {
+    for (;;) {
+      const header = new ByteReader(take(HEADER_BYTES));
+      if (header.u32() !== TAG) refuse();
+      const body = take(header.u32());
+      if (header.u32() !== checksum(body)) refuse();
+      if (body.length === 0) return;
+      const batch = new Map<string, Uint8Array>();
+      for (const reader = new ByteReader(body); reader.left > 0;) {
+        batch.set(reader.text(), reader.blob());
+        if (reader.failed) refuse();
+      }
+      yield batch;
+    }
+  } finally {
+    file.close();
+  }
+}
+
+/** An empty block marks the end. */
+function* blocksOf(records: Records): Generator<Uint8Array> {
+  const body = new ByteWriter();
+  const seal = (): Uint8Array => {
+    const bytes = body.view();
+    const block = new ByteWriter().u32(TAG).u32(bytes.length).u32(checksum(bytes)).raw(bytes);
+    body.reset();
+    return block.view();
+  };
+  for (const [key, value] of records) {
+    if (body.text(key).blob(value).length >= BLOCK_BYTES) yield seal();
+  }
+  if (body.length > 0) yield seal();
+  yield seal();
+}

@@ -1,0 +1,182 @@
+// At most one chain accepts requests for a key. When a chain is added, keys move only to that one.
+// Each old chain first stores the new count, and from then on refuses clients with the old count.
+// The new chain accepts requests only when it has all its keys. Every step can be repeated, also
+// by several clients at once.
+
+import { setTimeout } from 'node:timers/promises';
+
+import { partsOf, type Quorlite } from '../../api/quorlite.ts';
+import type { ChainPolicy } from '../../base/chain-policy.ts';
+import { QuorliteError } from '../../base/errors.ts';
+import { rank } from '../../base/rendezvous.ts';
+import { type Consistency, KeyValue, type Objects, pagesOf } from '../key-value.ts';
+import { type Committed, type Failure, type Item, keysOf, type Sets } from '../operations.ts';
+import { ChainTable } from './chain-table.ts';
+
+/** Every chain stays in memory, and every request hashes its key once per chain. */
+const CHAINS_MAX = 64;
+const RETRY_MS = 50;
+
+/** The options of `openKeyValue`. */
+export interface KeyValueOptions {
+  /** Creates or adds chains until there are this many. Missing: the service must exist. */
+  readonly chains?: number;
+  /** The placement of the chains that this call creates. Default: that of the first chain. */
+  readonly chain?: Partial<ChainPolicy>;
+}
+
+/**
+ * Opens the key-value service in the databases `name.0`, `name.1`, … of a cluster.
+ *
+ * @example
+ * const kv = await openKeyValue(db, 'sessions', { chains: 4, chain: { length: 3 } });
+ */
+export async function openKeyValue(
+  db: Quorlite,
+  name: string,
+  options: KeyValueOptions = {},
+): Promise<KeyValue> {
+  const set = new ChainSet(db, name);
+  if (options.chains !== undefined) await set.grow(options.chains, options.chain);
+  await set.refresh();
+  return new KeyValue(set);
+}
+
+/**
+ * The number of the chain that has a key. If the key contains `{tag}`, only the tag is hashed.
+ *
+ * @example
+ * chainOf('{ann}cart', 4) === chainOf('{ann}total', 4);
+ */
+export function chainOf(key: string, count: number): number {
+  const tag = /\{([^{}]+)\}/.exec(key)?.[1] ?? key;
+  return (
+    rank(
+      tag,
+      Array.from({ length: count }, (_, at) => at),
+      String,
+    )[0] ?? 0
+  );
+}
+
+class ChainSet implements Objects {
+  readonly #db: Quorlite;
+  readonly #name: string;
+  readonly #tables: ChainTable[] = [];
+  #count = 0;
+
+  constructor(db: Quorlite, name: string) {
+    this.#db = db;
+    this.#name = name;
+  }
+
+  transact(sets: Sets): Promise<Committed | Failure> {
+    const [first = '', ...others] = keysOf(sets);
+    return this.#route((count) => {
+      const chain = chainOf(first, count);
+      const other = others.find((key) => chainOf(key, count) !== chain);
+      if (other === undefined) return this.#table(chain).transact(sets, count);
+      const reason = 'they are in different chains. Give related keys the same {tag}';
+      throw new QuorliteError(
+        'invalid-request',
+        `Cannot use "${first}" and "${other}" in one transaction: ${reason}`,
+      );
+    });
+  }
+
+  read(key: string, consistency: Consistency): Promise<Item> {
+    return this.#route((count) =>
+      this.#table(chainOf(key, count)).read(key, { ...consistency, count }),
+    );
+  }
+
+  readAll(consistency: Consistency): Promise<Item[]> {
+    return this.#route(async (count) => {
+      const view = { ...consistency, count };
+      const all: Item[] = [];
+      for (let chain = 0; chain < count; chain++) {
+        for await (const items of pagesOf((after) => this.#table(chain).page(after, view))) {
+          all.push(...items.filter(({ key }) => chainOf(key, count) === chain));
+        }
+      }
+      return all;
+    });
+  }
+
+  /** The first chain learns of a new chain before the others do. */
+  async refresh(): Promise<void> {
+    const count = await this.#table(0).count();
+    this.#count = Math.max(1, this.#count, count);
+  }
+
+  async grow(count: number, policy: Partial<ChainPolicy> | undefined): Promise<void> {
+    if (!Number.isInteger(count) || count < 1 || count > CHAINS_MAX) {
+      throw new QuorliteError(
+        'invalid-request',
+        `Cannot use ${count} chains: give 1 to ${CHAINS_MAX}`,
+      );
+    }
+    await this.#create(0, policy);
+    await this.refresh();
+    // The newest chain may be unfinished.
+    for (let chain = this.#count - 1; chain < Math.max(count, this.#count); chain++) {
+      if (chain >= this.#count) await this.#create(chain, policy);
+      if ((await this.#table(chain).count()) === 0) await this.#fill(chain);
+    }
+  }
+
+  async #create(at: number, policy: Partial<ChainPolicy> | undefined): Promise<void> {
+    const { databases } = this.#db;
+    const first = (await databases.list()).find(({ name }) => name === `${this.#name}.0`);
+    const chain = policy ?? { ...first?.settings.chain, restartEpoch: 0 };
+    try {
+      await databases.create(`${this.#name}.${at}`, { protocol: 'chain', chain });
+    } catch (error) {
+      if (!(error instanceof QuorliteError && error.code === 'name-taken')) throw error;
+    }
+    await this.#table(at).create();
+  }
+
+  async #fill(chain: number): Promise<void> {
+    const count = chain + 1;
+    for (let from = 0; from < chain; from++) {
+      await this.#table(from).raiseCount(count);
+      // An interrupted move may have left old copies, which `from` does not own.
+      const moves = (key: string): boolean =>
+        chainOf(key, count) === chain && chainOf(key, chain) === from;
+      for await (const items of this.#select(from, moves)) await this.#table(chain).adopt(items);
+    }
+    await this.#table(chain).raiseCount(count);
+    for (let from = 0; from < chain; from++) {
+      const hasMoved = (key: string): boolean => chainOf(key, count) !== from;
+      for await (const items of this.#select(from, hasMoved)) await this.#table(from).drop(items);
+    }
+  }
+
+  async *#select(chain: number, matches: (key: string) => boolean): AsyncGenerator<Item[]> {
+    const table = this.#table(chain);
+    for await (const page of pagesOf((after) => table.page(after, { count: CHAINS_MAX }))) {
+      const items = page.filter(({ key }) => matches(key));
+      if (items.length > 0) yield items;
+    }
+  }
+
+  async #route<T>(attempt: (count: number) => Promise<T>): Promise<T> {
+    const deadline = performance.now() + partsOf(this.#db).defaults.timeoutMs;
+    for (;;) {
+      const count = this.#count;
+      try {
+        return await attempt(count);
+      } catch (error) {
+        const isMoved = error instanceof QuorliteError && error.code === 'moved';
+        if (!isMoved || performance.now() >= deadline) throw error;
+      }
+      await this.refresh();
+      if (this.#count === count) await setTimeout(RETRY_MS);
+    }
+  }
+
+  #table(chain: number): ChainTable {
+    return (this.#tables[chain] ??= new ChainTable(this.#db.database(`${this.#name}.${chain}`)));
+  }
+}
