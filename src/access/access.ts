@@ -2,20 +2,20 @@ import type { TableRights } from '../command/table-rights.ts';
 import { DATABASE_PERMISSIONS, type Permission } from './permission.ts';
 import type { DatabaseGrant, Grants } from './user.ts';
 
-/** What a request may do: all that its user may, and all that everybody may. */
+/** The permissions of a request: those of its user plus those granted to all clients. */
 export interface Access {
   /**
-   * Whether it may do what needs `permission`; `database` is the one that it is about. One table
-   * that it may query or change is enough: `rightsOn` says which.
+   * Whether the request has `permission` on `database`. Permission to query or change a single
+   * table is enough; `rightsOn` lists the tables.
    */
   permits(permission: Permission, database: string): boolean;
-  /** Its rights on tables when it reads or writes; undefined: it may use all of the database. */
+  /** The table rights for a read or a write; undefined if the whole database is allowed. */
   rightsOn(database: string, use: 'query' | 'execute'): TableRights | undefined;
-  /** What it does not permit may be allowed as soon as the users are known. */
+  /** Set while the users are not loaded: a denied request may be allowed later. */
   readonly isPending?: true;
 }
 
-/** That of clients of which nobody asks who they are. */
+/** Unrestricted access, used when authentication is off. */
 export const FULL_ACCESS: Access = {
   permits: () => true,
   rightsOn: () => undefined,
@@ -29,7 +29,7 @@ export const PENDING_ACCESS: Access = {
   isPending: true,
 };
 
-/** The access of those who have all of `grants`. */
+/** Returns the combined access of all `grants`. */
 export function accessOf(grants: readonly Grants[]): Access {
   const isGeneral = (permission: Permission): boolean =>
     grants.some(({ perms }) => has(perms, permission));
@@ -54,7 +54,7 @@ export function accessOf(grants: readonly Grants[]): Access {
       const readable = tablesWith('query', database);
       if (use === 'query') return { reads: readable, writes: [] };
       const writes = tablesWith('execute', database);
-      // Who changes a table reads it: UPDATE t SET n = n + 1 RETURNING n.
+      // Write access implies read access, as in UPDATE t SET n = n + 1 RETURNING n.
       const reads = isWhole('query', database) ? null : [...new Set([...readable, ...writes])];
       return { reads, writes };
     },

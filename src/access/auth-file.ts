@@ -4,10 +4,10 @@ import { messageOf, QuorliteError } from '../base/errors.ts';
 import { parseUser, type User } from './user.ts';
 
 /**
- * The users of a file, which is rqlite's: a list of objects with `username`, `password` and
+ * Reads users from a file in rqlite's format: a list of objects with `username`, `password` and
  * `perms`.
  *
- * @throws {QuorliteError} `configuration`, with what is wrong and where
+ * @throws {QuorliteError} `configuration`; the message names the file and the problem
  */
 export function readAuthFile(path: string): readonly User[] {
   try {
@@ -16,7 +16,7 @@ export function readAuthFile(path: string): readonly User[] {
     const users = document.map((given) => parseUser(given));
     const names = users.map(({ username }) => username);
     const twice = names.find((name, at) => names.indexOf(name) !== at);
-    if (twice !== undefined) throw new Error(`the user ${twice} is there twice`);
+    if (twice !== undefined) throw new Error(`the user ${twice} is listed twice`);
     if (users.length === 0) throw new Error('it has no user, so nobody could log in');
     return users;
   } catch (cause) {

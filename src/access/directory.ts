@@ -1,33 +1,33 @@
 import type { Grants } from './user.ts';
 
-/** A user for people: without what could be used to log in. */
+/** A user for display, without the password or token hashes. */
 export interface UserInfo extends Grants {
   readonly username: string;
-  /** Whether it can log in with a password. */
+  /** Whether the user can log in with a password. */
   readonly hasPassword: boolean;
-  /** Names of its tokens. */
+  /** The names of the user's tokens. */
   readonly tokens: readonly string[];
 }
 
-/** The users that all nodes of a cluster know. */
+/** Manages the users that all nodes of a cluster share. */
 export interface UserDirectory {
-  /** By name. */
+  /** Lists the users, sorted by name. */
   list(timeoutMs: number): Promise<readonly UserInfo[]>;
   /**
-   * Makes a user of `password`, `perms` and `databases`.
+   * Creates a user from the fields `password`, `perms` and `databases`.
    *
-   * @throws {QuorliteError} `name-taken`; `invalid-request`, also when nobody could change users
+   * @throws {QuorliteError} `name-taken`; `invalid-request`, also if no user could manage users
    */
   add(username: string, fields: unknown, timeoutMs: number): Promise<UserInfo>;
   /**
-   * Changes some fields of a user, as a JSON Merge Patch (RFC 7396) does: what is missing stays,
-   * null takes away.
+   * Updates a user with a JSON Merge Patch (RFC 7396): omitted fields are kept, and null removes a
+   * field.
    *
-   * @throws {QuorliteError} `invalid-request`, also when nobody could change users any more
+   * @throws {QuorliteError} `invalid-request`, also if no user could manage users afterwards
    */
   set(username: string, change: unknown, timeoutMs: number): Promise<UserInfo>;
   remove(username: string, timeoutMs: number): Promise<void>;
-  /** Makes a token of the user, which cannot be read again. @throws {QuorliteError} `name-taken` */
+  /** Creates a token, which is returned only this once. @throws {QuorliteError} `name-taken` */
   addToken(username: string, name: string, timeoutMs: number): Promise<string>;
   removeToken(username: string, name: string, timeoutMs: number): Promise<void>;
 }

@@ -1,15 +1,15 @@
 import { createHash, randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
 
-/** Cost of one guess: 32 MiB of memory and some 60 ms. */
+/** The scrypt parameters. One hash takes 32 MiB of memory and about 60 ms. */
 const COST = { ln: 15, r: 8, p: 1 } as const;
 
-/** More would let a file or the catalog stop the node. */
+/** Limits the cost of a stored hash, so that checking it cannot exhaust the node's memory. */
 const MEMORY_BYTES_MAX = 268_435_456;
 
 const SALT_BYTES = 16;
 const HASH_BYTES = 32;
 
-/** `$scrypt$ln=15,r=8,p=1$SALT$HASH`, base64 without its `=`; as other programs write it. */
+/** The common hash format `$scrypt$ln=15,r=8,p=1$SALT$HASH`, in base64 without padding. */
 const FORM = /^\$scrypt\$ln=(\d{1,2}),r=(\d{1,2}),p=(\d{1,2})\$([\w+/]+)\$([\w+/]+)$/;
 
 interface Hashed {
@@ -18,14 +18,14 @@ interface Hashed {
   readonly hash: Buffer;
 }
 
-/** What is compared with when there is nothing: it takes as long, and nobody knows its password. */
+/** A dummy hash that matches no password. It keeps the timing equal when there is no real hash. */
 const NOBODY: Hashed = {
   cost: COST,
   salt: randomBytes(SALT_BYTES),
   hash: randomBytes(HASH_BYTES),
 };
 
-/** What to keep of a password, with a salt of its own. */
+/** Hashes a password with a random salt, for storage. */
 export async function hashPassword(password: string): Promise<string> {
   const salt = randomBytes(SALT_BYTES);
   const hash = await derive(password, { cost: COST, salt, hash: Buffer.alloc(HASH_BYTES) });
@@ -33,14 +33,14 @@ export async function hashPassword(password: string): Promise<string> {
   return `$scrypt$ln=${ln},r=${r},p=${p}$${textOf(salt)}$${textOf(hash)}`;
 }
 
-/** Whether a text is what `hashPassword` gives, and can be compared with. */
+/** Whether `text` is a usable hash in the format of `hashPassword`. */
 export function isHashed(text: string): boolean {
   return readHashed(text) !== null;
 }
 
 /**
- * Whether `given` is the password that is `kept` as it is or hashed. A wrong one, and that of
- * nobody (null), take equally long.
+ * Whether `given` matches the stored password `kept`, which is plain text or a hash. The check
+ * takes the same time for a wrong password and for an unknown user (null).
  */
 export async function isPassword(given: string, kept: string | null): Promise<boolean> {
   const hashed = readHashed(kept ?? '');

@@ -1,4 +1,4 @@
-/** What a user may be allowed; the names are rqlite's where it has one. */
+/** The permissions that can be granted. The names match rqlite's where it has an equivalent. */
 export const PERMISSIONS = [
   'all',
   'execute',
@@ -14,15 +14,15 @@ export const PERMISSIONS = [
   'join-read-only',
   'join-read-replica',
   'ui',
-  // Not in rqlite: make, change and drop databases; the same for users.
+  // Not in rqlite: create, change and drop databases and users.
   'databases',
   'users',
 ] as const;
 
-/** One of them. */
+/** The name of a permission. */
 export type Permission = (typeof PERMISSIONS)[number];
 
-/** Those that can be given for one database only. */
+/** The permissions that can be granted on a single database. */
 export const DATABASE_PERMISSIONS: readonly Permission[] = [
   'all',
   'execute',
@@ -31,5 +31,5 @@ export const DATABASE_PERMISSIONS: readonly Permission[] = [
   'load',
 ];
 
-/** Those that can be given for one table only. */
+/** The permissions that can be granted on a single table. */
 export const TABLE_PERMISSIONS: readonly Permission[] = ['execute', 'query'];

@@ -10,37 +10,37 @@ import {
 /** What a user may do with one database. */
 export interface DatabaseGrant {
   readonly perms: readonly Permission[];
-  /** What it may do besides with single tables, by name. */
+  /** Additional permissions on individual tables, by table name. */
   readonly tables: Readonly<Record<string, readonly Permission[]>>;
 }
 
-/** What somebody may do. */
+/** The permissions granted to a user. */
 export interface Grants {
-  /** With every database, and with the cluster. */
+  /** Permissions on the cluster and on every database. */
   readonly perms: readonly Permission[];
   readonly databases: Readonly<Record<string, DatabaseGrant>>;
 }
 
-/** A long random text that stands for a user, as applications send it. */
+/** A bearer token: a long random string that authenticates an application as a user. */
 export interface Token {
-  /** To tell it from others, for people. */
+  /** A label that identifies the token to administrators. */
   readonly name: string;
-  /** SHA-256, hexadecimal. */
+  /** The SHA-256 hash of the token, in hexadecimal. */
   readonly hash: string;
 }
 
-/** A user as the catalog and rqlite's file have it. */
+/** A user as stored in the catalog or in an rqlite authentication file. */
 export interface User extends Grants {
   readonly username: string;
-  /** As it is, or the text of `hashPassword`; null: there is none to log in with. */
+  /** Plain text or the result of `hashPassword`; null if the user has no password. */
   readonly password: string | null;
   readonly tokens: readonly Token[];
 }
 
-/** The user whose permissions everybody has, also without a name. */
+/** The special user whose permissions apply to all clients, including anonymous ones. */
 export const EVERYBODY = '*';
 
-/** Those who may do nothing. */
+/** An empty set of permissions. */
 export const NO_GRANTS: Grants = { perms: [], databases: {} };
 
 /** Whether a user may change users, and can log in to do so. */
@@ -54,9 +54,9 @@ const NAME_LENGTH_MAX = 128;
 type Fields = Readonly<Record<string, unknown>>;
 
 /**
- * Checks the fields of a user, such as `{"username":"ann","password":"…","perms":["query"]}`.
+ * Validates the fields of a user, such as `{"username":"ann","password":"…","perms":["query"]}`.
  *
- * @throws {QuorliteError} `invalid-request`, which names the field and what is possible
+ * @throws {QuorliteError} `invalid-request`, which names the field and its valid values
  */
 export function parseUser(given: unknown): User {
   const fields = fieldsOf(given, 'a user');
@@ -64,14 +64,14 @@ export function parseUser(given: unknown): User {
   onlyFields(fields, ['username', 'password', 'perms', 'databases', 'tokens'], 'a user');
   if (typeof username !== 'string' || !isName(username))
     throw malformed(
-      `"username" has 1 to ${NAME_LENGTH_MAX} characters, and no ":" or control characters`,
+      `"username" must have 1 to ${NAME_LENGTH_MAX} characters, and no ":" or control characters`,
     );
   const what = `the user ${username}`;
   if (password !== null && (typeof password !== 'string' || password === ''))
-    throw malformed(`"password" of ${what} is a text that is not empty`);
+    throw malformed(`"password" of ${what} must be a non-empty string`);
   if (password?.startsWith('$scrypt$') === true && !isHashed(password))
     throw malformed(
-      `the hash in "password" of ${what} cannot be used: it is cut, or costs too much`,
+      `the hash in "password" of ${what} cannot be used: it is truncated or its cost is too high`,
     );
   return {
     username,
@@ -81,7 +81,11 @@ export function parseUser(given: unknown): User {
   };
 }
 
-/** Checks `perms` and `databases` of `what`. @throws {QuorliteError} `invalid-request` */
+/**
+ * Validates `perms` and `databases`. `what` names their owner in error messages.
+ *
+ * @throws {QuorliteError} `invalid-request`
+ */
 export function parseGrants({ perms = [], databases = {} }: Fields, what: string): Grants {
   const entries = Object.entries(fieldsOf(databases, `"databases" of ${what}`));
   return {
@@ -92,7 +96,7 @@ export function parseGrants({ perms = [], databases = {} }: Fields, what: string
   };
 }
 
-/** `["query"]`, or with tables `{"perms":[],"tables":{"city":["query"]}}`. */
+/** Parses a database grant: `["query"]`, or `{"perms":[],"tables":{"city":["query"]}}`. */
 function parseDatabase(given: unknown, what: string): DatabaseGrant {
   const fields = Array.isArray(given) ? { perms: given } : fieldsOf(given, what);
   onlyFields(fields, ['perms', 'tables'], what);
@@ -113,7 +117,7 @@ function parseToken(given: unknown, what: string): Token {
   const { name, hash } = fieldsOf(given, `a token of ${what}`);
   if (typeof name === 'string' && typeof hash === 'string' && /^[\da-f]{64}$/.test(hash))
     return { name, hash };
-  throw malformed(`a token of ${what} has a "name", and as "hash" its SHA-256 in hexadecimal`);
+  throw malformed(`a token of ${what} needs a "name" and a "hash" (SHA-256 in hexadecimal)`);
 }
 
 function permissionsOf(
@@ -125,7 +129,9 @@ function permissionsOf(
     const found = possible.find((permission) => permission === name);
     if (found !== undefined) return found;
     const list = possible.join(', ');
-    throw malformed(`unknown permission ${JSON.stringify(name)} of ${what}; there are ${list}`);
+    throw malformed(
+      `unknown permission ${JSON.stringify(name)} of ${what}; expected one of ${list}`,
+    );
   });
 }
 
@@ -141,7 +147,7 @@ function fieldsOf(given: unknown, what: string): Fields {
 function onlyFields(given: Fields, known: readonly string[], what: string): void {
   const unknown = Object.keys(given).find((name) => !known.includes(name));
   if (unknown === undefined) return;
-  throw malformed(`unknown field "${unknown}" of ${what}; there are ${known.join(', ')}`);
+  throw malformed(`unknown field "${unknown}" of ${what}; expected one of ${known.join(', ')}`);
 }
 
 function listOf(given: unknown, what: string): readonly unknown[] {

@@ -26,7 +26,7 @@ function read(text: string): readonly User[] {
   }
 }
 
-test("readAuthFile() takes rqlite's file, and says what is wrong with another", () => {
+test("readAuthFile() accepts rqlite's format and explains invalid files", () => {
   const users = read(`[
     {"username":"ann","password":"s3cret","perms":["execute","query"]},
     {"username":"*","perms":["status","ready"]}]`);
@@ -38,14 +38,17 @@ test("readAuthFile() takes rqlite's file, and says what is wrong with another", 
     ],
   );
   const wrong: readonly (readonly [string, RegExp])[] = [
-    ['[{"username":"a","perms":["exec"]}]', /unknown permission "exec" of the user a; there are /],
-    ['[{"username":"a","perms":["status"],"db":1}]', /unknown field "db" of a user; there are/],
-    ['[{"username":"a"},{"username":"a"}]', /the user a is there twice/],
+    ['[{"username":"a","perms":["exec"]}]', /unknown permission "exec" of the user a; expected/],
+    ['[{"username":"a","perms":["status"],"db":1}]', /unknown field "db" of a user; expected/],
+    ['[{"username":"a"},{"username":"a"}]', /the user a is listed twice/],
     ['[{"username":"a","password":""}]', /"password" of the user a/],
     ['[{"username":"a","password":"$scrypt$ln=40,r=8,p=1$AA$AA"}]', /cannot be used/],
-    ['[{"username":"a:b"}]', /"username" has 1/],
-    ['[{"username":"a","databases":{"x":["status"]}}]', /"status" of the user a for x; there/],
-    ['[{"username":"a","databases":{"x":{"tables":{"t":["load"]}}}}]', /table t; there are exec/],
+    ['[{"username":"a:b"}]', /"username" must have 1/],
+    ['[{"username":"a","databases":{"x":["status"]}}]', /"status" of the user a for x; expected/],
+    [
+      '[{"username":"a","databases":{"x":{"tables":{"t":["load"]}}}}]',
+      /table t; expected one of exec/,
+    ],
     ['[]', /nobody could log in/],
     ['{}', /must be a list/],
     ['[', /JSON/],
@@ -54,7 +57,7 @@ test("readAuthFile() takes rqlite's file, and says what is wrong with another", 
     assert.throws(() => read(text), { code: 'configuration', message }, text);
 });
 
-test('isPassword() compares with a text or a hash, and takes as long for nobody', async () => {
+test('isPassword() takes equally long for plain text, a hash and no user', async () => {
   const hash = await hashPassword('é:x');
   assert.match(hash, /^\$scrypt\$ln=15,r=8,p=1\$[\w+/]{22}\$[\w+/]{43}$/);
   assert.ok(await isPassword('é:x', hash));
@@ -70,18 +73,18 @@ test('isPassword() compares with a text or a hash, and takes as long for nobody'
     return Math.min(...times);
   };
   const [hashed, plain, nobody] = [await took(hash), await took('x'), await took(null)];
-  // Without the derivation of a key it takes less than a hundredth.
+  // A check that skipped key derivation would be more than 100 times faster.
   for (const time of [plain, nobody]) assert.ok(time > hashed / 3 && time < hashed * 3);
 });
 
-test('Users lets everybody in until there is a user, and then only those', async () => {
+test('Users requires authentication only once a user exists', async () => {
   const users = new Users([]);
   assert.ok((await users.accessFor(basic('a:b'))).permits('all', 'main'));
   users.follow([parseUser({ username: 'ann', password: 'x:y', perms: ['query'] })]);
   assert.ok(!(await users.accessFor(null)).permits('query', 'main'));
   const access = await users.accessFor(basic('ann:x:y'));
   assert.deepEqual([access.permits('query', 'a'), access.permits('execute', 'a')], [true, false]);
-  // Known by now: no promise.
+  // The login is cached now, so the result is synchronous.
   assert.equal(users.accessFor(basic('ann:x:y')), access);
   for (const wrong of [basic('ann:x'), basic('bob:x:y'), basic('*:x'), basic('x'), basic('')])
     await assert.rejects(async () => users.accessFor(wrong), { code: 'unauthorized' });
@@ -91,21 +94,21 @@ test('Users lets everybody in until there is a user, and then only those', async
   await assert.rejects(async () => users.accessFor(basic('ann:x:y')), { code: 'unauthorized' });
 });
 
-test('Users checks a password once for all who send it, until its user changes', async () => {
+test('Users caches a password check until the user changes', async () => {
   const ann = parseUser({ username: 'ann', password: 'a', perms: ['query'] });
   const users = new Users([]);
   users.follow([ann]);
   const logIn = async (): Promise<Access> => users.accessFor(basic('ann:a'));
   const [access] = await Promise.all(Array.from({ length: 200 }, logIn));
   assert.ok(access?.permits('query', 'main') === true);
-  // Equal ones, as they come from the catalog again.
+  // Reloading an unchanged user from the catalog keeps the cached login.
   users.follow([structuredClone(ann), parseUser({ username: 'bob', password: 'b' })]);
   assert.equal(users.accessFor(basic('ann:a')), access);
   users.follow([ann, parseUser({ username: '*', perms: ['status'] })]);
   assert.ok((await users.accessFor(basic('ann:a'))).permits('status', 'main'));
   const late = users.accessFor(basic('ann:b'));
   users.follow([{ ...ann, password: 'b' }]);
-  // What was asked before the change says nothing about what is asked after it.
+  // A check that started before the change must not be reused for later requests.
   const next = users.accessFor(basic('ann:b'));
   await assert.rejects(async () => late, { code: 'unauthorized' });
   assert.ok((await next).permits('query', 'main'));
@@ -134,13 +137,13 @@ test('accessOf() adds up what a user may do with databases and tables', () => {
   assert.ok(!access.permits('query', 'constructor'));
 });
 
-test('all rights on one database are none on the cluster', () => {
+test('all permissions on one database grant none on the cluster', () => {
   const access = accessOf([parseUser({ username: 'a', databases: { main: ['all'] } })]);
   const permitted = PERMISSIONS.filter((permission) => access.permits(permission, 'main'));
   assert.deepEqual(permitted, DATABASE_PERMISSIONS);
 });
 
-test('Users says that it is not ready while those of the cluster are not known', async () => {
+test('Users throws not-ready until the users of the cluster are loaded', async () => {
   const users = new Users([]);
   users.expect();
   for (const authorization of [null, basic('a:b')]) {

@@ -6,41 +6,41 @@ import { type Access, accessOf, FULL_ACCESS, PENDING_ACCESS } from './access.ts'
 import { isPassword } from './password.ts';
 import { EVERYBODY, isManager, type User } from './user.ts';
 
-/** Passwords that are checked at once; each takes a thread of Node's pool and 32 MiB. */
+/** Maximum concurrent password checks. Each takes a thread of Node's pool and 32 MiB. */
 const CHECKS_MAX = 2;
 const WAITING_MAX = 64;
 
-/** Clients that are known by what they send, so that their password is not checked again. */
+/** Maximum number of cached logins. The cache avoids checking a password on every request. */
 const KNOWN_MAX = 4096;
 
-/** A client that was right. */
+/** A successful login. */
 interface Login {
   readonly username: string;
   readonly access: Access;
 }
 
-/** The users of a node, and who a request is from. */
+/** Holds the users of a node and authenticates requests. */
 export class Users {
   readonly #own: readonly User[];
   #shared: readonly User[] = [];
   #byName = new Map<string, User>();
-  /** By what a request sends as `Authorization`. */
+  /** Cached logins, by `Authorization` header. */
   readonly #known = new Map<string, Login>();
-  /** Passwords that are checked now, likewise: many send the same one at a time. */
+  /** Password checks in progress, by `Authorization` header. Concurrent requests share one. */
   readonly #checking = new Map<string, Promise<Access>>();
   #anonymous: Access = FULL_ACCESS;
-  /** There may be users of the cluster that are not known yet. */
+  /** True until the cluster's users have been loaded. */
   #isPending = false;
   #checks = 0;
   readonly #waiting: (() => void)[] = [];
 
-  /** `own` are those of this node only. As long as there are none at all, nobody is asked. */
+  /** `own` are the users local to this node. Authentication is off while no users exist. */
   constructor(own: readonly User[]) {
     this.#own = own;
     this.#change();
   }
 
-  /** Whether anybody is asked who it is. */
+  /** Whether authentication is enabled. */
   get areAsked(): boolean {
     return this.#anonymous !== FULL_ACCESS && this.#anonymous !== PENDING_ACCESS;
   }
@@ -55,30 +55,30 @@ export class Users {
     return this.#own.some(isManager);
   }
 
-  /** Until `follow`, nobody is let in because there are no users. */
+  /** Restricts access until `follow` is called, even if this node has no users of its own. */
   expect(): void {
     this.#isPending = true;
     this.#change();
   }
 
-  /** Takes over the users of the whole cluster. Of two with one name, this node's counts. */
+  /** Sets the cluster's users. A local user overrides a cluster user of the same name. */
   follow(shared: readonly User[]): void {
     this.#isPending = false;
     this.#shared = shared;
     this.#change();
   }
 
-  /** The user of a name; null: there is none. */
+  /** Returns the user with this name, or null. */
   find(username: string): User | null {
     return this.#byName.get(username) ?? null;
   }
 
   /**
-   * What a request may do that sends `authorization`; null: it sends none. A promise when a
-   * password has to be checked.
+   * Returns the access for an `Authorization` header (null if absent). Returns a promise when a
+   * password must be checked.
    *
-   * @throws {QuorliteError} `unauthorized` when it is wrong; `not-ready` when it may be right once
-   *   the users of the cluster are known; `overloaded`
+   * @throws {QuorliteError} `unauthorized` for wrong credentials; `not-ready` if they may be valid
+   * once the cluster's users are loaded; `overloaded`
    */
   accessFor(authorization: string | null): Access | Promise<Access> {
     if (authorization === null || !this.areAsked) return this.#anonymous;
@@ -91,16 +91,16 @@ export class Users {
       case 'basic':
         return this.#checkOnce(authorization, Buffer.from(credentials, 'base64').toString());
       default:
-        throw wrong('the field Authorization must be Basic or Bearer');
+        throw wrong('the Authorization header must be Basic or Bearer');
     }
   }
 
-  /** Whether `accessFor` has answered for `authorization`; without users, everybody is known. */
+  /** Whether `authorization` is a cached login. Always true when authentication is off. */
   isKnown(authorization: string | null): boolean {
     return !this.areAsked || (authorization !== null && this.#known.has(authorization));
   }
 
-  /** The access of `username`. @throws {QuorliteError} as `accessFor` */
+  /** Checks a password and returns the user's access. @throws {QuorliteError} as `accessFor` */
   async check(username: string, password: string): Promise<Access> {
     const user = username === EVERYBODY ? null : this.find(username);
     await this.#enter();
@@ -128,7 +128,7 @@ export class Users {
     const [username, password] = [credentials.slice(0, colon), credentials.slice(colon + 1)];
     const before = this.#byName;
     const access = await this.check(colon < 0 ? '' : username, password);
-    // The user may have changed meanwhile.
+    // Do not cache the login if the users changed during the check.
     return before === this.#byName ? this.#keep(authorization, { username, access }) : access;
   }
 
@@ -168,19 +168,19 @@ export class Users {
     this.#anonymous = all.length === 0 ? everybody : this.#accessOf(null);
   }
 
-  /** Forgets who has to log in again because its user is not as it was `before`. */
+  /** Drops the cached logins of users that differ from `before`. */
   #forget(before: ReadonlyMap<string, User>): void {
     this.#checking.clear();
     const isChanged = (username: string): boolean =>
       !isDeepStrictEqual(before.get(username), this.#byName.get(username));
-    // Everybody has its rights.
+    // The permissions of the user `*` are part of every login.
     if (isChanged(EVERYBODY)) this.#known.clear();
     const changed = new Set([...before.keys()].filter(isChanged));
     for (const [authorization, { username }] of this.#known)
       if (changed.has(username)) this.#known.delete(authorization);
   }
 
-  /** Waits for its turn to check a password. */
+  /** Waits until another password check may start. */
   async #enter(): Promise<void> {
     if (this.#waiting.length >= WAITING_MAX)
       throw new QuorliteError('overloaded', 'too many passwords to check, try again later');
