@@ -6,7 +6,7 @@ import { readBackupPlan, readRestorePlan } from './plan.ts';
 import { fetchBackup } from './restore.ts';
 import { BackupSchedule } from './schedule.ts';
 
-/** Configuration files in the format of rqlite; null: there is none. */
+/** Paths of configuration files in rqlite's format; null disables the feature. */
 export interface ArchiveOptions {
   readonly autoBackup: string | null;
   readonly autoRestore: string | null;
@@ -15,9 +15,9 @@ export interface ArchiveOptions {
   readonly logger: Logger;
 }
 
-/** Automatic backups of a node, and the backup that a new cluster begins with. */
+/** Runs a node's automatic backups, and the automatic restore that initializes a new cluster. */
 export class Archive {
-  /** For the options of the node. */
+  /** The backup to restore, to be passed in the node's options; null if there is none. */
   readonly initialFile: InitialFile | null;
   readonly #ending = new AbortController();
   readonly #makeSchedule: (node: RunningNode) => BackupSchedule | null;
@@ -40,19 +40,19 @@ export class Archive {
           };
   }
 
-  /** For `/status`; null: this node makes no backups. */
+  /** The backup section of `/status`; null if automatic backups are off. */
   get status(): Readonly<Record<string, unknown>> | null {
     return this.#schedule?.status ?? null;
   }
 
-  /** What it has counted since it started; null likewise. */
+  /** Backup counters since startup; null if automatic backups are off. */
   get counts(): BackupCounts | null {
     return this.#schedule?.counts ?? null;
   }
 
   /**
-   * Makes backups until the node has stopped; resolves when nothing is under way any more. Only
-   * then a restore is ended: before, the node would take it for a failure, and might go on.
+   * Makes backups until the node has stopped, and resolves when none is in progress. A restore is
+   * aborted only after the stop; otherwise the node could treat it as failed and continue.
    */
   async run(node: RunningNode): Promise<void> {
     const { signal } = this.#ending;

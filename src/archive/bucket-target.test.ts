@@ -10,7 +10,7 @@ function upload(key: string, id: string): string {
   return `<Upload><Key>${key}</Key><UploadId>${id}</UploadId></Upload>`;
 }
 
-test('clean() aborts uploads that nobody finishes, and no others', async () => {
+test('clean() aborts only abandoned uploads of its own backups', async () => {
   const asked: string[] = [];
   const server = createServer(({ method, url }, response) => {
     asked.push(`${method} ${url}`);

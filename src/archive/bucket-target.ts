@@ -8,16 +8,16 @@ import { belongsTo } from './object-name.ts';
 import type { BucketPlace } from './plan.ts';
 import type { Target } from './target.ts';
 
-/** S3 takes parts from 5 MiB on, and no more than so many of them. */
+/** S3 requires parts of at least 5 MiB, and allows at most 10,000 parts. */
 const PART_BYTES = 8 * 1024 * 1024;
 const PARTS_MAX = 10_000;
 
-/** Of one request; a part must be through by then. */
+/** Timeout of one request, such as the upload of a part. */
 const REQUEST_MS = 300_000;
 
 const ABORT_MS = 5000;
 
-/** Answers that ask for another try get it so many times before the whole upload fails. */
+/** Number of retries after a retryable response, before the whole upload fails. */
 const RETRIES = 3;
 
 interface Request {
@@ -26,10 +26,10 @@ interface Request {
   readonly body?: Uint8Array<ArrayBuffer> | string;
 }
 
-/** Backups as objects of an S3-compatible service. */
+/** Stores backups as objects in an S3-compatible service. */
 export class BucketTarget implements Target {
   readonly place: string;
-  /** Of the bucket, without a slash at the end. */
+  /** The URL of the bucket, without a trailing slash. */
   readonly #url: string;
   readonly #client: AwsClient;
 
@@ -88,7 +88,7 @@ export class BucketTarget implements Target {
     }
   }
 
-  /** The object changes with the last request, and only if all parts are there. */
+  /** Runs a multipart upload. The object is replaced only after all parts have arrived. */
   async #putParts(name: string, { size, partBytes, read }: Parts, signal: AbortSignal) {
     const begun = await this.#ask(name, { method: 'POST', query: '?uploads=' }, signal);
     const id = elementIn(begun, 'UploadId');
@@ -106,7 +106,7 @@ export class BucketTarget implements Target {
       const query = `?uploadId=${encodeURIComponent(id)}`;
       await this.#ask(name, { method: 'POST', query, body }, signal);
     } catch (error) {
-      // When the service does not answer now, the next `clean` does it.
+      // If this abort fails, the next `clean` removes the unfinished upload.
       await this.#abort(name, id, AbortSignal.timeout(ABORT_MS)).catch(() => {});
       throw error;
     }
@@ -117,7 +117,7 @@ export class BucketTarget implements Target {
     await this.#ask(name, { method: 'DELETE', query }, signal);
   }
 
-  /** The text of an answer. */
+  /** Sends a request and returns the response body. */
   async #ask(name: string, request: Request, signal: AbortSignal): Promise<string> {
     const text = await (await checked(await this.#send(name, request, signal))).text();
     // The last request of an upload can fail after its status was sent.
@@ -129,9 +129,9 @@ export class BucketTarget implements Target {
     const { method, query = '', body = '' } = request;
     const path = name.split('/').map(encodeURIComponent).join('/');
     const bytes = typeof body === 'string' ? Buffer.from(body) : body;
-    // The service compares it with what has arrived. Large ones are not hashed on this thread.
+    // The service verifies the body with this hash, which is computed off the main thread.
     const hash = Buffer.from(await crypto.subtle.digest('SHA-256', bytes)).toString('hex');
-    // A long answer may take its time: it is read while it comes.
+    // A download is streamed and may be large, so it has no request timeout.
     const limits = method === 'GET' ? [signal] : [signal, AbortSignal.timeout(REQUEST_MS)];
     const options = {
       method,
@@ -142,7 +142,7 @@ export class BucketTarget implements Target {
     try {
       return await this.#client.fetch(`${this.#url}/${path}${query}`, options);
     } catch (error) {
-      // Node's own message is "fetch failed".
+      // Throw the cause, because Node's own message is only "fetch failed".
       throw error instanceof TypeError && error.cause !== undefined ? error.cause : error;
     }
   }
@@ -155,15 +155,15 @@ interface Parts {
   readonly read: (position: number) => Promise<Uint8Array<ArrayBuffer>>;
 }
 
-/** @throws what the service says when it refuses */
+/** Returns a successful response. @throws the service's error message otherwise */
 async function checked(response: Response): Promise<Response> {
   if (response.ok) return response;
   const text = await response.text();
   const reason = elementIn(text, 'Message') || elementIn(text, 'Code') || response.statusText;
-  throw new Error(`the service answers ${response.status}: ${reason}`);
+  throw new Error(`the service returned ${response.status}: ${reason}`);
 }
 
-/** The text of the first XML element of a name; empty when there is none. */
+/** Returns the text of the first XML element with this name; empty if there is none. */
 function elementIn(xml: string, name: string): string {
   return new RegExp(`<${name}>([^<]*)</${name}>`).exec(xml)?.[1] ?? '';
 }

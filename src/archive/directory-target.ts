@@ -8,7 +8,7 @@ import { belongsTo } from './object-name.ts';
 import type { DirectoryPlace } from './plan.ts';
 import type { Target } from './target.ts';
 
-/** Backups as files of a directory, which must be there: it may be a network drive. */
+/** Stores backups as files. The directory is not created, because it may be a network mount. */
 export class DirectoryTarget implements Target {
   readonly place: string;
 

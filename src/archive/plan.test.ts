@@ -26,7 +26,7 @@ function read<T>(reader: (file: string, environment: Environment) => T, fields: 
   return reader(FILE, { KEY: 'k', SECRET: 's"$x', EMPTY: '' });
 }
 
-test('readBackupPlan() reads what rqlite does, with variables of the environment', () => {
+test('readBackupPlan() reads the rqlite format and expands environment variables', () => {
   const { place, ...plan } = read(readBackupPlan, BACKUP);
   assert.deepEqual(plan, {
     name: 'a/db',
@@ -47,7 +47,7 @@ test('readBackupPlan() reads what rqlite does, with variables of the environment
   });
 });
 
-test('readRestorePlan() has 30 s unless the file says otherwise', () => {
+test('readRestorePlan() defaults to a timeout of 30 s', () => {
   const fields = { type: 'file', sub: { dir: 'd', name: 'n' } };
   const place = { type: 'file', directory: 'd' };
   const plan = { place, name: 'n', timeoutMs: 30_000, continueOnFailure: false };
@@ -65,7 +65,7 @@ test('readBackupPlan() says which field is wrong, and what it must be', () => {
     [{ sub: { ...BUCKET, bucket: '$EMPTY' } }, 'sub: bucket: it is missing'],
     [{ sub: { ...BUCKET, endpoint: 'a b' } }, 'sub: endpoint: it must be an address such as'],
     [{ nocompress: true }, 'nocompress: there is no such field; there are version, type, sub,'],
-    [{ type: 'gcs' }, 'type: Google Cloud Storage is not supported by itself, but it speaks S3'],
+    [{ type: 'gcs' }, 'type: Google Cloud Storage is supported only through its S3 API'],
   ];
   for (const [change, reason] of cases) {
     assert.throws(

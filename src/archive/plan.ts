@@ -2,49 +2,52 @@ import { readFileSync } from 'node:fs';
 
 import { type Environment, Fields } from '../base/fields.ts';
 
-/** An S3-compatible service, and what to use there. */
+/** A bucket of an S3-compatible service, with its credentials. */
 export interface BucketPlace {
   readonly type: 's3';
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
-  /** Without the bucket: `https://s3.eu-west-1.amazonaws.com`. */
+  /** The service URL without the bucket: `https://s3.eu-west-1.amazonaws.com`. */
   readonly endpoint: URL;
   readonly region: string;
   readonly bucket: string;
-  /** The bucket is in the path of the address, not in its host. */
+  /** Put the bucket name in the URL's path instead of its host name. */
   readonly forcePathStyle: boolean;
 }
 
-/** A directory, which other machines may have too. */
+/** A backup directory, which may be shared with other machines. */
 export interface DirectoryPlace {
   readonly type: 'file';
   readonly directory: string;
 }
 
-/** Where backups are, and the name of one. */
+/** The storage location and name of a backup. */
 export interface Location {
   readonly place: BucketPlace | DirectoryPlace;
   readonly name: string;
 }
 
-/** What a configuration file of automatic backups asks for. */
+/** The parsed configuration of automatic backups. */
 export interface BackupPlan extends Location {
   readonly intervalMs: number;
   readonly vacuum: boolean;
   readonly compress: boolean;
-  /** Each backup gets a name of its own, with its time. */
+  /** Add a timestamp to the name of each backup. */
   readonly timestamp: boolean;
-  /** With `*` all. Their names are part of the names of backups; null: `main`, without that. */
+  /**
+   * The databases to back up, or `*` for all. Each backup name gets the database name as a prefix.
+   * Null means only `main`, without a prefix.
+   */
   readonly databases: readonly string[] | null;
 }
 
-/** What a configuration file of an automatic restore asks for. */
+/** The parsed configuration of an automatic restore. */
 export interface RestorePlan extends Location {
   readonly timeoutMs: number;
   readonly continueOnFailure: boolean;
 }
 
-/** @throws {QuorliteError} `configuration`, with the field and what to do */
+/** Reads a backup configuration. @throws {QuorliteError} `configuration` if it is invalid */
 export function readBackupPlan(file: string, environment: Environment): BackupPlan {
   const fields = readFields(file, environment);
   const plan = {
@@ -59,7 +62,7 @@ export function readBackupPlan(file: string, environment: Environment): BackupPl
   return plan;
 }
 
-/** @throws {QuorliteError} `configuration`, with the field and what to do */
+/** Reads a restore configuration. @throws {QuorliteError} `configuration` if it is invalid */
 export function readRestorePlan(file: string, environment: Environment): RestorePlan {
   const fields = readFields(file, environment);
   const plan = {
@@ -85,7 +88,7 @@ function locationIn(fields: Fields): Location {
     return location;
   }
   const instead =
-    'Google Cloud Storage is not supported by itself, but it speaks S3: use the type s3 with the ' +
+    'Google Cloud Storage is supported only through its S3 API: use the type s3 with the ' +
     'endpoint https://storage.googleapis.com and an HMAC key';
   throw fields.refusal('type', type === 'gcs' ? instead : 'it must be s3 or file');
 }

@@ -3,19 +3,19 @@ import { text } from 'node:stream/consumers';
 import { recordName } from './object-name.ts';
 import type { Target } from './target.ts';
 
-/** What is stored beside backups of one name: which is the newest, and what it has. */
+/** Metadata that is stored next to the backups and describes the newest one. */
 export interface BackupRecord {
-  /** The name of the backup; it may have a time. */
+  /** The object name of the backup, which may include a timestamp. */
   readonly object: string;
-  /** The cluster and the number of the database. */
+  /** The ids of the cluster and the database that were backed up. */
   readonly source: string;
-  /** The newest entry of its log that the backup has. */
+  /** The index of the last log entry included in the backup. */
   readonly index: number;
-  /** ISO 8601 */
+  /** The time of the backup, in ISO 8601 format. */
   readonly time: string;
 }
 
-/** The newest backup of a name; null when there is none with a record. */
+/** Reads the record of the newest backup; null if the record or the backup is missing. */
 export async function readRecord(
   target: Target,
   name: string,
@@ -24,6 +24,6 @@ export async function readRecord(
   const stored = await target.get(recordName(name), signal);
   if (stored === null) return null;
   const record = JSON.parse(await text(stored)) as BackupRecord;
-  // Somebody may have removed it.
+  // The backup may have been deleted since the record was written.
   return (await target.has(record.object, signal)) ? record : null;
 }

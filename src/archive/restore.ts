@@ -8,14 +8,13 @@ import type { RestorePlan } from './plan.ts';
 import { readRecord } from './record.ts';
 import { openTarget } from './target.ts';
 
-/** What gzip begins with; see RFC 1952, section 2.3.1. */
+/** The magic number of gzip; see RFC 1952, section 2.3.1. */
 const GZIP = Buffer.from([0x1f, 0x8b]);
 
 /**
- * Writes the backup of a plan to the file `path`, as a SQLite file. Of several with times it is
- * the newest.
+ * Downloads the newest backup that `plan` names, and writes it to `path` as a SQLite file.
  *
- * @throws {QuorliteError} `configuration`, with the reason, also when it takes too long
+ * @throws {QuorliteError} `configuration` if the download fails or times out
  */
 export async function fetchBackup(
   plan: RestorePlan,

@@ -17,44 +17,43 @@ import type { BackupPlan } from './plan.ts';
 import { type BackupRecord, readRecord } from './record.ts';
 import { openTarget, type Target } from './target.ts';
 
-/** How often it is looked whether this node leads, and a backup is due. */
+/** How often to check whether this node is the leader and a backup is due. */
 const LOOK_MS = 1000;
 
-/** How long the cluster may take to answer. */
+/** Timeout of a request to the cluster. */
 const ANSWER_MS = 30_000;
 
-/** The pause after a failure: it doubles each time. */
+/** The initial delay after a failure. It doubles with each further failure. */
 const PAUSE_MS = 1000;
 const PAUSE_MS_MAX = 300_000;
 
-/** With a table there is a second page. */
+/** An empty database has one page; the first table adds a second. */
 const EMPTY_BYTES_MAX = 4096;
 
-/** What automatic backups need of their node. */
+/** The options of a `BackupSchedule`. */
 export interface ScheduleOptions {
   readonly plan: BackupPlan;
   readonly databases: Databases;
   readonly self: NodeId;
-  /** A path for the backup that is on its way. */
+  /** Path of the temporary file that holds a backup during its upload. */
   readonly file: string;
   readonly logger: Logger;
 }
 
-/** The backups of one database. */
+/** The backup state of one database. */
 interface Job {
-  /** Of its database when that was last in memory; null: nobody has looked. */
+  /** The database's status when it was last loaded; null before the first check. */
   status: DatabaseStatus | null;
   newest: BackupRecord | null;
   failures: number;
   error: string;
-  /** By the clock of `performance.now`. */
+  /** When the next backup is due, as a `performance.now` time. */
   dueAt: number;
 }
 
 /**
- * Stores backups at the interval of a plan while this node leads the main database: one after the
- * other, and only of what has changed. A backup is a file of this node before it is sent, so that a
- * slow target holds up nothing in the database.
+ * Backs up changed databases periodically, one at a time, while this node leads the main database.
+ * Each backup is written to a local file first, so that a slow target does not block the database.
  */
 export class BackupSchedule {
   readonly #options: ScheduleOptions;
@@ -72,7 +71,7 @@ export class BackupSchedule {
     return this.#counts;
   }
 
-  /** For `/status`, with rqlite's names where it has them. No databases: another node does it. */
+  /** The `/status` section, using rqlite's names. Only the leader lists databases. */
   get status(): Readonly<Record<string, unknown>> {
     const { intervalMs, compress } = this.#options.plan;
     const databases = [...this.#jobs].map(([name, { newest, error, dueAt }]) => {
@@ -93,7 +92,7 @@ export class BackupSchedule {
     };
   }
 
-  /** Resolves once `signal` ends it; never rejects. */
+  /** Makes backups until `signal` is aborted. Never rejects. */
   async run(signal: AbortSignal): Promise<void> {
     const { plan, databases, self, file, logger } = this.#options;
     const lookMs = Math.min(LOOK_MS, plan.intervalMs);
@@ -151,18 +150,18 @@ export class BackupSchedule {
     job.dueAt = performance.now() + pauseMs;
   }
 
-  /** Stores a backup unless the target has the same. */
+  /** Stores a backup unless the target's newest backup is up to date. */
   async #update(name: string, job: Job, signal: AbortSignal): Promise<void> {
     const { plan, databases } = this.#options;
     const database = await databases.find(name);
     const now = database.status();
-    // A database that sleeps is not woken for nothing.
+    // Do not wake an idle database unless it has changed.
     if (now.group !== job.status?.group || now.appliedIndex !== job.status.appliedIndex) {
       await database.caughtUp(ANSWER_MS);
       job.status = database.status();
     }
     const { clusterId, group, changedIndex, databaseBytes } = job.status;
-    // An empty database takes the place of no backup.
+    // Never overwrite a backup with an empty database.
     if (databaseBytes <= EMPTY_BYTES_MAX) return;
     const stored = plan.databases === null ? plan.name : prefixed(plan.name, name);
     const source = `${clusterId}-${group}`;

@@ -4,20 +4,20 @@ import { BucketTarget } from './bucket-target.ts';
 import { DirectoryTarget } from './directory-target.ts';
 import type { Location } from './plan.ts';
 
-/** Where backups are stored, as objects with names. Rejects with what the place says. */
+/** A store of named backup objects. Methods reject with the error of the underlying storage. */
 export interface Target {
-  /** For people. */
+  /** The location, as shown in messages. */
   readonly place: string;
-  /** The content of an object, to be read or destroyed; null: there is none. */
+  /** Opens an object; null if it is missing. The caller must read or destroy the stream. */
   get(name: string, signal: AbortSignal): Promise<Readable | null>;
   has(name: string, signal: AbortSignal): Promise<boolean>;
-  /** Stores a file as an object. Until all of it is there, the object stays as it was. */
+  /** Stores a file as an object, atomically replacing any previous version. */
   put(name: string, file: string, signal: AbortSignal): Promise<void>;
-  /** Removes what is left of calls of `put` that were killed, for backups of this name. */
+  /** Removes the leftovers of interrupted `put` calls for backups with this name. */
   clean(name: string, signal: AbortSignal): Promise<void>;
 }
 
-/** The target that a configuration file names. */
+/** Creates the target for a configured location. */
 export function openTarget({ place }: Location): Target {
   return place.type === 's3' ? new BucketTarget(place) : new DirectoryTarget(place);
 }
