@@ -42,7 +42,7 @@ function read(pieces: readonly Uint8Array[]): (Change | null)[] {
   });
 }
 
-test('changes look as they always did', () => {
+test('encoded changes match the golden bytes', () => {
   const writer = new ChangesWriter(1000);
   write(writer);
   const [piece = new Uint8Array()] = writer.take();
@@ -75,7 +75,7 @@ test('changes look as they always did', () => {
   ]);
 });
 
-test('pieces say the same as one, and what is cut off is not in them', () => {
+test('splitting into pieces preserves changes, and cut() removes them', () => {
   const [one, many] = [new ChangesWriter(1e9), new ChangesWriter(10)];
   for (const writer of [one, many]) {
     write(writer);
@@ -91,7 +91,7 @@ test('pieces say the same as one, and what is cut off is not in them', () => {
   assert.deepEqual(many.take(), []);
 });
 
-test('a reader stops at what is malformed, and at a newer version', () => {
+test('a reader stops at malformed data and at a newer version', () => {
   const writer = new ChangesWriter(1000);
   write(writer);
   const [piece = new Uint8Array()] = writer.take();

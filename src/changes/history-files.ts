@@ -1,17 +1,17 @@
 /**
- * Changes on the disk: files `changes-INDEX.log`, to which blocks are appended. A block, little
+ * The history is stored in files `changes-INDEX.log`, as appended blocks. A block, little
  * endian:
  *
  *     u32    magic            "QLC1"
  *     u32    payload bytes
  *     u53    after            the block has all changes after this entry
  *     u53    through          up to this one
- *     u53    clock            of the newest one, milliseconds since 1970
+ *     u53    clock            of the newest change, milliseconds since 1970
  *     u32    checksum         of the payload
  *     u32    checksum         of the 36 bytes before
  *     payload                 records (record.ts)
  *
- * A crash can leave a part of the last block. It is cut off: the log still has those entries.
+ * A crash can leave a partial last block. It is discarded: the log still has those entries.
  */
 
 import { ByteReader, ByteWriter } from '../base/bytes.ts';
@@ -28,7 +28,7 @@ const CHECKED_BYTES = 36;
 const FILE_BYTES = 16_777_216;
 const NAME = /^changes-(\d{16})\.log$/;
 
-/** A block of a file. */
+/** The location and header fields of a block in a history file. */
 interface Block {
   readonly path: string;
   readonly position: number;
@@ -42,24 +42,24 @@ interface Block {
 /** A part of the history. */
 export interface HistoryPart {
   readonly records: readonly ChangeRecord[];
-  /** It has all changes up to this entry. */
+  /** The part includes all changes up to this log index. */
   readonly through: Index;
 }
 
-/** Where changes are kept. */
+/** The storage location of a change history. */
 export interface HistoryPlace {
   readonly disk: Disk;
   readonly clock: Clock;
-  /** It is there. */
+  /** The directory, which must exist. */
   readonly path: string;
 }
 
-/** The blocks of one database, without a gap between them. */
+/** The history files of one database. Their blocks cover a contiguous range of the log. */
 export class HistoryFiles {
   readonly #place: HistoryPlace;
   #blocks: Block[] = [];
 
-  /** Finds what is there. @throws {QuorliteError} `disk` */
+  /** Scans the existing history files. @throws {QuorliteError} `disk` */
   constructor(place: HistoryPlace) {
     this.#place = place;
     for (const name of place.disk.list(place.path)) {
@@ -73,7 +73,7 @@ export class HistoryFiles {
     if (last !== undefined && this.#read(last) === null) this.#blocks.pop();
   }
 
-  /** Changes after this entry are here; null: there are none. */
+  /** The log index after which the stored changes start; null if there are no blocks. */
   get after(): Index | null {
     return this.#blocks[0]?.after ?? null;
   }
@@ -83,8 +83,8 @@ export class HistoryFiles {
   }
 
   /**
-   * What the block has that goes on after `index`; null: it is damaged, or there is none. It may
-   * have no record after `index`.
+   * Reads the records after `index` from the first block that extends past it; there may be none.
+   * Returns null if that block is damaged or does not exist.
    */
   readAfter(index: Index): HistoryPart | null {
     const block = this.#blocks.find(({ through }) => through > index);
@@ -93,7 +93,7 @@ export class HistoryFiles {
     return { records: records.filter((record) => record.index > index), through: block.through };
   }
 
-  /** Appends the changes after the last block, or after `after`; they are durable with `isLast`. */
+  /** Appends a block with the changes after index `after`. With `isLast`, also syncs the file. */
   *append({ records, through }: HistoryPart, after: Index, isLast: boolean): Task<void> {
     const { disk, clock, path: directory } = this.#place;
     const last = this.#blocks.at(-1);
@@ -107,7 +107,7 @@ export class HistoryFiles {
     const clockMs = records.at(-1)?.clockMs ?? last?.clockMs ?? 0;
     const header = new ByteWriter(HEADER_BYTES).u32(MAGIC).u32(length);
     header.u53(after).u53(through).u53(clockMs).u32(crc).u32(checksum(header.view()));
-    // A file of this name is the rest of a crash, or of a full disk.
+    // An existing file with this name was left by a crash or a full disk.
     if (isNew && disk.exists(path)) disk.remove(path);
     const file = disk.open(path, isNew ? 'create' : 'existing');
     try {
@@ -122,7 +122,7 @@ export class HistoryFiles {
     if (isNew) yield (resume) => disk.syncDirectorySoon(directory, resume);
   }
 
-  /** Removes the oldest files until the others have `maxBytes` and are not older than `sinceMs`. */
+  /** Removes the oldest files until the rest fit in `maxBytes` and none predates `sinceMs`. */
   prune(maxBytes: number, sinceMs: number): void {
     let bytes = this.#blocks.reduce((sum, { length }) => sum + length, 0);
     while (this.#blocks.length > 0) {
@@ -135,7 +135,7 @@ export class HistoryFiles {
     }
   }
 
-  /** Removes all. */
+  /** Removes all history files. */
   clear(): void {
     for (const path of new Set(this.#blocks.map((block) => block.path)))
       this.#place.disk.remove(path);
@@ -157,7 +157,7 @@ export class HistoryFiles {
   }
 }
 
-/** The blocks of a file, up to the first that is not whole. */
+/** Lists the blocks of a file, stopping at the first incomplete one. */
 function blocksOf(disk: Disk, path: string): Block[] {
   const blocks: Block[] = [];
   const file = disk.open(path, 'existing');

@@ -30,7 +30,7 @@ function recordOf(index: number, bytes = 10): ChangeRecord {
   return { index, clockMs: index, compression: 0, bytes: content };
 }
 
-/** The entries whose changes there are after `index`; null: some are missing. */
+/** Returns the indexes of the changes after `index`; null if some are missing. */
 function indexesAfter(history: ChangeHistory, index: number): number[] | null {
   const found: number[] = [];
   for (let at = index; ;) {
@@ -45,12 +45,12 @@ function indexesAfter(history: ChangeHistory, index: number): number[] | null {
   }
 }
 
-test('a history has every change once, whatever a crash leaves', () => {
+test('a history has every change exactly once after any crash', () => {
   const random = new Sfc32(4, 0);
   for (let round = 0; round < 60; round++) {
     const disk = testDisk(clock);
     let history = open(disk, 0);
-    /** What the log would give again: entries after the checkpoint, each a transaction. */
+    /** The transactions after the checkpoint, which the log would replay. */
     let log: { readonly records: readonly ChangeRecord[]; readonly through: number }[] = [];
     const changed: number[] = [];
     let [last, checkpoint] = [0, 0];
@@ -66,7 +66,7 @@ test('a history has every change once, whatever a crash leaves', () => {
         log.push({ records: parts, through: last });
       } else if (what < 8) {
         assert.equal(save(history), null);
-        // The database follows, unless the power fails before.
+        // The database checkpoint follows, unless the power fails first.
         if (below(random, 3) > 0) checkpoint = last;
         log = log.filter(({ through }) => through > checkpoint);
       } else {
@@ -85,7 +85,7 @@ test('a history has every change once, whatever a crash leaves', () => {
   }
 });
 
-test('a history removes its oldest files, and says what it does not have', () => {
+test('a history removes its oldest files and reports their changes as missing', () => {
   const disk = testDisk(clock);
   const history = open(disk, 0);
   for (let index = 1; index <= 60; index++) {
@@ -99,7 +99,7 @@ test('a history removes its oldest files, and says what it does not have', () =>
   assert.deepEqual([history.after, disk.list('/data')], [60, []]);
 });
 
-test('a history begins anew after a change that nobody knows', () => {
+test('a history restarts after an unrecorded change', () => {
   const disk = testDisk(clock);
   const history = open(disk, 0);
   history.add([recordOf(1)], 1);

@@ -4,57 +4,57 @@ import type { Task } from '../storage/task.ts';
 import { HistoryFiles, type HistoryPart, type HistoryPlace } from './history-files.ts';
 import type { ChangeRecord } from './record.ts';
 
-/** Bytes of a block, and of what `read` gives: they take a millisecond or two. */
+/** Target size of a block and of a `read` result. Processing one takes 1 to 2 ms. */
 const PART_BYTES = 1_048_576;
 
-/** How much is kept. */
+/** The retention limits of a change history. */
 export interface HistoryLimits {
-  /** False: changes are not recorded any more. */
+  /** Whether changes are still being recorded. */
   readonly isKept: boolean;
   readonly maxBytes: number;
-  /** Files whose newest change was before, milliseconds since 1970, are removed. */
+  /** Files whose newest change is before this time (milliseconds since 1970) are removed. */
   readonly sinceMs: number;
 }
 
 /**
- * The rows that the last entries have changed, oldest first. What came since the last checkpoint of
- * the database is in memory, as in the log; a checkpoint writes it to files.
+ * The row changes of recent log entries, oldest first. Changes since the database's last checkpoint
+ * are held in memory (and in the log); a checkpoint writes them to files.
  *
- * Invariant: there is no gap. Where an entry has changed the database and does not say which rows,
- * the history begins anew after it.
+ * Invariant: the history has no gaps. If an entry changes the database without recording its rows,
+ * the history restarts after that entry.
  */
 export class ChangeHistory {
   readonly #files: HistoryFiles;
-  /** What the files do not have: all changes in (`#saved`, `#through`]. */
+  /** The changes not yet written to files: those in (`#saved`, `#through`]. */
   #recent: ChangeRecord[] = [];
   #saved: Index;
   #through: Index;
-  /** Grows when the history begins anew. */
+  /** Incremented each time the history restarts. */
   #life = 0;
 
-  /** `index`: that of the database as the disk has it. @throws {QuorliteError} `disk` */
+  /** `index` is the applied index of the database on disk. @throws {QuorliteError} `disk` */
   constructor(place: HistoryPlace, index: Index) {
     this.#files = new HistoryFiles(place);
     const found = this.#files.through ?? 0;
     if (found < index) this.#files.clear();
-    // It may have more: entries that the log gives once more.
+    // The files may be ahead of the database; the log will replay those entries.
     this.#saved = Math.max(found, index);
     this.#through = this.#saved;
   }
 
-  /** All changes after this entry are here. */
+  /** The history has all changes after this log index. */
   get after(): Index {
     return this.#files.after ?? this.#saved;
   }
 
-  /** Adds what the entries of one transaction have changed, of which `through` is the last. */
+  /** Adds the changes of one transaction, whose last log entry is `through`. */
   add(records: readonly ChangeRecord[], through: Index): void {
     if (through <= this.#through) return;
     for (const record of records) if (record.index > this.#through) this.#recent.push(record);
     this.#through = through;
   }
 
-  /** The database is as of the entry `index`, and nobody knows what has changed before. */
+  /** Discards the history and restarts it after log entry `index`. */
   begin(index: Index): void {
     this.#life++;
     if (this.#recent.length > 0) this.#recent = [];
@@ -63,7 +63,7 @@ export class ChangeHistory {
     this.#through = index;
   }
 
-  /** The next changes after the entry `index`, about a megabyte; null: they are not all here. */
+  /** Returns about 1 MiB of the changes after `index`; null if they are no longer available. */
   read(index: Index): HistoryPart | null {
     if (index < this.after) return null;
     for (let after = index; after < this.#saved;) {
@@ -74,12 +74,12 @@ export class ChangeHistory {
     return this.#recentFrom(this.#firstAfter(index));
   }
 
-  /** Makes durable what is here now, and removes the oldest files. */
+  /** Writes the changes in memory durably to disk, and removes files beyond the limits. */
   *save({ isKept, maxBytes, sinceMs }: HistoryLimits): Task<void> {
     const life = this.#life;
     const through = this.#through;
     const isEmpty = this.#recent.length === 0 && this.#files.after === null;
-    // Also without a change: the next start has to know that there was none.
+    // Write a block even without changes, so that the next startup does not see a gap.
     while (this.#saved < through && !(isEmpty && !isKept)) {
       const part = this.#recentFrom(0);
       const isLast = part.through >= through;
@@ -101,7 +101,7 @@ export class ChangeHistory {
     return { records: this.#recent.slice(start, end), through };
   }
 
-  /** The place of the first recent change after the entry `index`. */
+  /** Returns the position in `#recent` of the first change after log entry `index`. */
   #firstAfter(index: Index): number {
     const recent = this.#recent;
     return lastWhere(0, recent.length, (at) => at === 0 || (recent[at - 1]?.index ?? 0) <= index);

@@ -4,7 +4,7 @@ import type { ChangedTable } from './table.ts';
 import type { ChangedTransaction } from './transactions.ts';
 
 /**
- * A transaction as JSON. Integers have all their digits, infinity is `9e999`, and a blob is
+ * Encodes a transaction as JSON. Integers keep all their digits, infinity is `9e999`, and a blob is
  * `{"base64":"…"}`.
  *
  * @example
@@ -28,7 +28,7 @@ function changeJson(change: Change): string {
   return `{${parts.join()}}`;
 }
 
-/** A row as an object. A blob is an object with its `base64`, or that as a text. */
+/** Encodes a row as a JSON object. `blobs` selects `{"base64":"…"}` or a plain base64 string. */
 export function rowJson(
   { columns }: ChangedTable,
   { values }: ChangedRow,
@@ -40,7 +40,7 @@ export function rowJson(
   return `{${fields.join()}}`;
 }
 
-/** A value; see `rowJson`. */
+/** Encodes a value as JSON; see `rowJson` for `blobs`. */
 export function valueJson(value: TypedValue, blobs: 'object' | 'text'): string {
   if (value instanceof Uint8Array) {
     const text = `"${Buffer.from(value).toString('base64')}"`;

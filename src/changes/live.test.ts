@@ -11,7 +11,7 @@ import { ChangesWriter } from './writer.ts';
 
 const QUERIES = 1000;
 
-/** The row of an insert into a table with one column. */
+/** Encodes an insert into a table with one column. */
 function insertInto(name: string): Uint8Array {
   const writer = new ChangesWriter(1000);
   const table = encodeTable({ name, columns: [{ name: 'v', keyPlace: 0, isGenerated: false }] });
@@ -83,7 +83,7 @@ test('a thousand queries run only when their table changes', async () => {
   source.change('busy');
 });
 
-/** Follows queries of a database whose answers the test decides. */
+/** Runs live queries against a fake database that the test controls. */
 class Scene {
   table = 'a';
   values: LiveRows['values'] = [1];
@@ -133,7 +133,7 @@ class Scene {
     await immediate();
   }
 
-  /** Changes the result, and waits until `news` has made that known. */
+  /** Changes the result, delivers `news`, and waits until the live query reports it. */
   async change(values: LiveRows['values'], news: Uint8Array | Error): Promise<void> {
     await this.until(() => this.told.length > 0);
     const { length } = this.told;
@@ -197,7 +197,7 @@ test('NULL and the infinities are different values', async (t) => {
   await scene.change([-Infinity], insertInto('a'));
 });
 
-test('slow queries of a busy table leave later ones their turn', async (t) => {
+test('slow queries on a busy table do not starve other queries', async (t) => {
   const scene = new Scene(t);
   const running: (() => void)[] = [];
   let hasRun = false;

@@ -9,29 +9,29 @@ import type { HistoryPart } from './history-files.ts';
 import { ChangesReader } from './reader.ts';
 import type { ChangeRecord } from './record.ts';
 
-/** How long to wait for a change before it is looked whether anybody wants to know. */
+/** How long to wait for a change before checking whether any live queries remain. */
 const WAIT_MS = 5000;
 
-/** What changes within this time is looked at together. */
+/** Changes within this interval are processed as one batch. */
 const PAUSE_MS = 20;
 
-/** A query whose table changes all the time runs no more often. */
+/** Minimum delay between two runs of the same query. */
 const AGAIN_MS = 50;
 
-/** Queries that run at a time. */
+/** Maximum number of queries that run concurrently. */
 const RUNNING_MAX = 4;
 
-/** Limits of one result, all of which is kept in memory. */
+/** Size limits of one result, because results are kept in memory. */
 const ROWS_MAX = 10_000;
 const MIB_MAX = 8;
 
-/** The tables that a statement reads; virtual ones are not among them. */
+/** Lists the tables that a statement reads, except virtual tables. */
 const TABLES = `SELECT DISTINCT lower(s.tbl_name) FROM tables_used(?1) AS u
   JOIN sqlite_schema AS s ON s.name = u.name WHERE u.schema = 'main'`;
 
 /**
- * The tables that a statement reads and whose changes are not recorded. A program names a virtual
- * table by its address only, which is the same in all programs of a connection.
+ * Lists the tables that a statement reads and whose changes are not recorded. SQLite's bytecode
+ * identifies a virtual table only by its address, which is constant within a connection.
  */
 const UNRECORDED = `
   WITH opened AS MATERIALIZED (SELECT p4 FROM bytecode(?1) WHERE opcode = 'VOpen')
@@ -41,23 +41,23 @@ const UNRECORDED = `
     WHEN type = 'shadow' OR name GLOB 'sqlite_*' THEN lower(name) IN (${TABLES})
   END`;
 
-/** The tables of a query while they are looked up. */
+/** Matches every table. Used while the actual tables of a query are being looked up. */
 const ALL_TABLES = { has: (): boolean => true };
 
 /** The result of a read. */
 export interface LiveRows {
   readonly columns: readonly string[];
-  /** Row after row, a value for each column. */
+  /** The values of all rows, flattened in row order. */
   readonly values: readonly TypedValue[];
 }
 
-/** A database whose changes are kept. */
+/** A database that records its changes. */
 export interface LiveSource<Parameters> {
   readonly changes: (request: {
     readonly after: number | null;
     readonly timeoutMs: number;
   }) => Promise<HistoryPart>;
-  /** Answers a read that sees everything up to the entry `index`. @throws when it fails */
+  /** Runs a read that sees all log entries up to `index`. @throws if the read fails */
   readonly read: (
     sql: string,
     parameters: Parameters | readonly [text: string],
@@ -65,52 +65,52 @@ export interface LiveSource<Parameters> {
   ) => Promise<LiveRows>;
 }
 
-/** A row by its columns. */
+/** A row, keyed by column name. */
 export type LiveRow = Readonly<Record<string, TypedValue>>;
 
-/** How a result differs from the one before; at first all of its rows are added. */
+/** The difference from the previous result. For the first result, all rows are in `added`. */
 export interface LiveChange {
   readonly added: readonly LiveRow[];
-  /** As they are now. */
+  /** The changed rows, with their new values. */
   readonly changed: readonly LiveRow[];
-  /** As they were. */
+  /** The removed rows, with their last values. */
   readonly removed: readonly LiveRow[];
 }
 
-/** A read whose result is followed. */
+/** A query whose result is watched for changes. */
 export interface LiveQuery<Parameters> {
   readonly sql: string;
   readonly parameters: Parameters;
-  /** Columns that tell rows apart; empty: `id` when there is one, else all. */
+  /** The columns that identify a row. If empty, `id` is used if present, else all columns. */
   readonly key: readonly string[];
   readonly onChange: (change: LiveChange) => void;
-  /** Nothing follows. */
+  /** Called when the query fails. No callbacks follow. */
   readonly onError: (error: unknown) => void;
 }
 
-/** A result by key, with a text that is equal for equal rows. */
+/** The rows of a result by key, each with a serialized form for comparison. */
 type Rows = ReadonlyMap<string, readonly [text: string, row: LiveRow]>;
 
 interface Followed<Parameters> {
   readonly query: LiveQuery<Parameters>;
-  /** Null: they have to be looked up. */
+  /** The tables that the query reads; null if they must be looked up. */
   tables: Pick<ReadonlySet<string>, 'has'> | null;
-  /** Null: nobody has heard of it yet. */
+  /** The last reported result; null before the first run. */
   rows: Rows | null;
-  /** Something that it reads has changed since it ran. */
+  /** A table that the query reads has changed since its last run. */
   isOld: boolean;
   isRunning: boolean;
 }
 
 /**
- * Follows the results of reads: each runs again only when a table that it reads has changed. All of
- * them share one look at the changes.
+ * Runs live queries. A query runs again only when a table that it reads has changed. All queries
+ * share one reader of the change history.
  */
 export class LiveQueries<Parameters> {
   readonly #source: LiveSource<Parameters>;
   readonly #followed = new Set<Followed<Parameters>>();
   #running = 0;
-  /** Changes up to this entry are known; null: nothing runs before it is known where to follow. */
+  /** The last log index processed. Queries do not run while it is unknown (null). */
   #index: Index | null = null;
   #isFollowing = false;
 
@@ -118,7 +118,7 @@ export class LiveQueries<Parameters> {
     this.#source = source;
   }
 
-  /** Begins to follow a query; gives what ends that. */
+  /** Starts a live query. Returns a function that cancels it. */
   add(query: LiveQuery<Parameters>): () => void {
     const followed = { query, tables: null, rows: null, isOld: true, isRunning: false };
     this.#followed.add(followed);
@@ -144,7 +144,7 @@ export class LiveQueries<Parameters> {
         const isRefused = code === 'unknown-database' || code === 'unauthorized';
         if (isRefused || (code === 'not-kept' && after === null))
           for (const followed of this.#followed) this.#fail(followed, error);
-        // Changes may be missing: everything runs again.
+        // Changes may have been missed, so all queries must run again.
         this.#index = null;
         await delay(AGAIN_MS);
       }
@@ -169,7 +169,7 @@ export class LiveQueries<Parameters> {
     }
   }
 
-  /** Anything may have changed, also the schema. */
+  /** Invalidates every query and its list of tables, because the schema may have changed. */
   #forgetTables(): void {
     for (const followed of this.#followed) {
       followed.tables = null;
@@ -196,7 +196,7 @@ export class LiveQueries<Parameters> {
       const rows = rowsOf(await this.#source.read(sql, parameters, index), key);
       if (followed.tables === ALL_TABLES) {
         const tables = await this.#tablesOf(sql, index);
-        // Not when the schema has changed meanwhile.
+        // Discard the list of tables if the schema changed during the lookup.
         if (followed.tables === ALL_TABLES) followed.tables = tables;
       }
       const change = differenceOf(followed.rows, rows);
@@ -205,7 +205,7 @@ export class LiveQueries<Parameters> {
     } catch (error) {
       this.#fail(followed, error);
     }
-    // It goes to the end of the queue, or the first queries could take all turns.
+    // Move the query to the end of the queue, so that the other queries are not starved.
     if (this.#followed.delete(followed)) this.#followed.add(followed);
     this.#running--;
     this.#runSome();
@@ -214,7 +214,7 @@ export class LiveQueries<Parameters> {
     this.#runSome();
   }
 
-  /** @throws {QuorliteError} when changes of some cannot be noticed */
+  /** Returns the tables that `sql` reads. @throws {QuorliteError} if one cannot be watched */
   async #tablesOf(sql: string, index: number): Promise<ReadonlySet<string>> {
     // SQLite names the tables of the first statement only.
     const splitter = new StatementSplitter();
@@ -235,17 +235,17 @@ export class LiveQueries<Parameters> {
   }
 }
 
-/** About how many bytes values take. */
+/** Estimates the size of the values in bytes. */
 export function bytesOf(values: readonly TypedValue[]): number {
   const sizeOf = (value: TypedValue): number =>
     typeof value === 'string' || value instanceof Uint8Array ? value.length : 0;
   return values.reduce<number>((sum, value) => sum + 8 + sizeOf(value), 0);
 }
 
-/** @throws {QuorliteError} `too-large` */
+/** Indexes the rows of a result by key. @throws {QuorliteError} `too-large` */
 function rowsOf({ columns, values }: LiveRows, given: readonly string[]): Rows {
   const width = columns.length;
-  if (width === 0) throw new QuorliteError('invalid-request', 'Only a read has a result to follow');
+  if (width === 0) throw new QuorliteError('invalid-request', 'A live query must return rows');
   if (values.length > ROWS_MAX * width || bytesOf(values) > MIB_MAX * 2 ** 20) {
     const text = `Cannot follow a result with more than ${ROWS_MAX} rows or ${MIB_MAX} MiB`;
     throw new QuorliteError('too-large', text);
@@ -259,7 +259,7 @@ function rowsOf({ columns, values }: LiveRows, given: readonly string[]): Rows {
   for (let at = 0; at < values.length; at += width) {
     const row = values.slice(at, at + width);
     const key = textOf(places.map((place) => row[place] ?? null));
-    // Equal ones are told apart by their number.
+    // A counter distinguishes rows with the same key.
     const count = (counts.get(key) ?? 0) + 1;
     counts.set(key, count);
     rows.set(`${key} ${count}`, [
@@ -280,7 +280,7 @@ function textOf(values: readonly TypedValue[]): string {
   );
 }
 
-/** Null: there is none. At first there always is one. */
+/** Compares two results; null if they are equal. The first result always counts as a change. */
 function differenceOf(before: Rows | null, after: Rows): LiveChange | null {
   const added: LiveRow[] = [];
   const changed: LiveRow[] = [];

@@ -6,14 +6,14 @@ import { type ChangedTable, readTable } from './table.ts';
 /** The values of a row, one for each column of its table; those of generated columns are null. */
 export type RowValues = readonly TypedValue[];
 
-/** One thing that a transaction did. */
+/** One row change or schema change of a transaction. */
 export type Change =
   | {
       readonly kind: 'insert' | 'update' | 'delete';
       readonly table: ChangedTable;
-      /** Null: the row is new. */
+      /** The old row; null for an insert. */
       readonly before: ChangedRow | null;
-      /** Null: it is deleted. */
+      /** The new row; null for a delete. */
       readonly after: ChangedRow | null;
     }
   | { readonly kind: 'schema'; readonly sql: string };
@@ -26,16 +26,16 @@ export interface ChangedRow {
 }
 
 /**
- * What `ChangesWriter` wrote, item by item; null stands for the end of a transaction. Integers are
- * numbers where that is exact, else bigints; with `bigints` they all are.
+ * Decodes the output of `ChangesWriter` item by item; null marks the end of a transaction. Integers
+ * are numbers if that is exact, otherwise bigints. With `bigints` they are always bigints.
  *
- * Stops at what is malformed, and so does a version that this build does not know: `isWhole` tells.
+ * Reading stops at malformed data or an unknown version; check `isWhole` afterwards.
  */
 export class ChangesReader {
   readonly #reader: ByteReader;
   readonly #bigints: boolean;
   readonly #tables: ChangedTable[] = [];
-  /** False: no item says that the schema was changed. */
+  /** False if the items are known to contain no schema change. */
   readonly mayChangeSchema: boolean;
 
   constructor(bytes: Uint8Array, bigints = false) {
@@ -47,12 +47,12 @@ export class ChangesReader {
       this.#tables.push(readTable(new ByteReader(this.#reader.blob())));
   }
 
-  /** Those whose rows may have changed. */
+  /** The tables whose rows may have changed. */
   get tables(): readonly ChangedTable[] {
     return this.#tables;
   }
 
-  /** Everything was read, and nothing of it malformed. */
+  /** Whether all input was read and was well-formed. */
   get isWhole(): boolean {
     return !this.#reader.failed && this.#reader.left === 0;
   }

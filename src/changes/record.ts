@@ -1,18 +1,18 @@
 import { type ByteReader, ByteWriter } from '../base/bytes.ts';
 import type { Index } from '../raft/entry.ts';
 
-/** The rows that an entry of the log changes. */
+/** The row changes of one log entry. */
 export interface ChangeRecord {
   readonly index: Index;
-  /** When the leader made the entry, milliseconds since 1970. */
+  /** When the leader created the entry, in milliseconds since 1970. */
   readonly clockMs: number;
   /** How `bytes` are compressed (machine/entry.ts). */
   readonly compression: number;
-  /** What layout.ts describes. */
+  /** The changes, encoded as described in layout.ts. */
   readonly bytes: Uint8Array;
 }
 
-/** Records one after the other, each: varint index, u53 clock, u8 compression, varint bytes. */
+/** Encodes each record as: varint index, u53 clock, u8 compression, length-prefixed bytes. */
 export function encodeRecords(records: readonly ChangeRecord[]): Uint8Array {
   const bytes = records.reduce((sum, { bytes }) => sum + bytes.length + 32, 0);
   const writer = new ByteWriter(bytes);
@@ -21,7 +21,7 @@ export function encodeRecords(records: readonly ChangeRecord[]): Uint8Array {
   return writer.view();
 }
 
-/** What `encodeRecords` wrote, as views of it, up to the end of `reader`. */
+/** Decodes the output of `encodeRecords`. The records share memory with the input. */
 export function readRecords(reader: ByteReader): ChangeRecord[] {
   const records: ChangeRecord[] = [];
   while (reader.left > 0 && !reader.failed) {

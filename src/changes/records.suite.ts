@@ -3,7 +3,7 @@ import type { HistoryPart } from './history-files.ts';
 import { encodeTable } from './table.ts';
 import { ChangesWriter } from './writer.ts';
 
-/** The next entry of one transaction, which inserts a row in each of the entries 1 to 3. */
+/** A fake history of one transaction that spans entries 1 to 3. Each call returns one entry. */
 export function splitChanges({ after }: { readonly after: number | null }): Promise<HistoryPart> {
   const writer = new ChangesWriter(1);
   const columns = [{ name: 'v', keyPlace: 0, isGenerated: false }];

@@ -3,19 +3,19 @@ import { type ByteReader, ByteWriter } from '../base/bytes.ts';
 /** A column of a table whose rows change. */
 export interface ChangedColumn {
   readonly name: string;
-  /** Its place in the primary key, from 1 on; 0: it is not in it. */
+  /** The position in the primary key, starting at 1; 0 if the column is not in the key. */
   readonly keyPlace: number;
-  /** Its value follows from the others, and is left out. */
+  /** Whether this is a generated column, whose values are omitted. */
   readonly isGenerated: boolean;
 }
 
-/** What a reader of changes knows of a table. */
+/** The name and columns of a changed table. */
 export interface ChangedTable {
   readonly name: string;
   readonly columns: readonly ChangedColumn[];
 }
 
-/** A table as `layout.ts` describes it. */
+/** Encodes a table as described in `layout.ts`. */
 export function encodeTable({ name, columns }: ChangedTable): Uint8Array {
   const writer = new ByteWriter(256).text(name).varint(columns.length);
   for (const { name: column, keyPlace, isGenerated } of columns)
@@ -23,7 +23,7 @@ export function encodeTable({ name, columns }: ChangedTable): Uint8Array {
   return writer.copy();
 }
 
-/** What `encodeTable` wrote, and maybe what a newer node has added. */
+/** Decodes the output of `encodeTable`, ignoring fields appended by newer versions. */
 export function readTable(reader: ByteReader): ChangedTable {
   const name = reader.text();
   const columns: ChangedColumn[] = [];

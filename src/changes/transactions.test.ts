@@ -38,13 +38,13 @@ function read(since: string, records: readonly ChangeRecord[]): ChangedTransacti
   return next.flatMap((record) => [...reader.read(record)]);
 }
 
-test('transactions have ids, with which a reader goes on after any of them', () => {
+test('a reader can resume after any transaction id', () => {
   const records = [recordOf(7, [[1n], [2n, 3n], [4n]]), recordOf(9, [[5n]])];
   const all = read('0', records);
   const ids = all.map(({ id }) => id ?? '');
   assert.deepEqual(ids, ['7.1', '7.2', '7', '9']);
   for (const [at, id] of ids.entries()) assert.deepEqual(read(id, records), all.slice(at + 1), id);
-  // An entry without changes is a place to go on, too.
+  // A reader can also resume from an entry without changes.
   assert.equal(read('8', records).length, 1);
   for (const id of ['', 'x', '7.', '-1', '7.1.1', '1e3']) assert.equal(parsePosition(id), null, id);
 });
@@ -64,7 +64,7 @@ test('a large transaction comes in parts, of which the last one has an id', () =
   assert.match(transactionJson(parts[1] as ChangedTransaction), /^\{"isPart":true,"time":5,/);
 });
 
-test('changes of other tables are left out, and transactions without any', () => {
+test('the table filter skips other tables and the resulting empty transactions', () => {
   const writer = new ChangesWriter(1e9);
   const row = new ValueRow([9_007_199_254_740_993n]);
   writer.insert(tableOf('one', 1), 1n, row);

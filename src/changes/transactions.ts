@@ -3,27 +3,27 @@ import type { Index } from '../raft/entry.ts';
 import { type Change, ChangesReader } from './reader.ts';
 import type { ChangeRecord } from './record.ts';
 
-/** Changes that come together; a transaction with more comes in several parts. */
+/** Maximum number of changes per part. Larger transactions are split into several parts. */
 const PART_CHANGES_MAX = 1000;
 
-/** What a transaction has changed, or a part of it. */
+/** The changes of a transaction, or one part of them. */
 export interface ChangedTransaction {
-  /** Where to go on after it; null: another part follows. */
+  /** The position for resuming after this transaction; null if another part follows. */
   readonly id: string | null;
-  /** When it was executed, milliseconds since 1970. */
+  /** When the transaction was executed, in milliseconds since 1970. */
   readonly timeMs: number;
   readonly changes: readonly Change[];
 }
 
-/** Which transactions a reader has: all before the entry `index`, and the first `count` of it. */
+/** A position in the change stream: after the first `count` transactions of log entry `index`. */
 interface Position {
   readonly index: Index;
   readonly count: number;
 }
 
 /**
- * Makes transactions out of records. One that is alone in its entry, or the last one, has the index
- * of the entry as its id; others have their place behind it, as in `812.1`.
+ * Groups change records into transactions. The id of the last transaction in a log entry is the
+ * entry's index. Earlier ones add their position within the entry, as in `812.1`.
  */
 export class TransactionReader {
   readonly #wants: (change: Change) => boolean;
@@ -32,7 +32,7 @@ export class TransactionReader {
   #changes: Change[] = [];
   #isInTransaction = false;
 
-  /** `start`: from `parsePosition`. What `wants` does not is left out. */
+  /** `start` comes from `parsePosition`. Changes that `wants` rejects are skipped. */
   constructor(start: Position, wants: (change: Change) => boolean, bigints = false) {
     this.#bigints = bigints;
     this.#start = start;
@@ -44,7 +44,7 @@ export class TransactionReader {
     return this.#isInTransaction;
   }
 
-  /** The transactions that end with `record`, and parts of others. Empty ones are left out. */
+  /** Yields the transactions in `record`, large ones in parts. Skips empty transactions. */
   *read({ index, clockMs: timeMs, bytes }: ChangeRecord): Generator<ChangedTransaction> {
     const known = index === this.#start.index ? this.#start.count : 0;
     let count = 0;
@@ -68,16 +68,16 @@ export class TransactionReader {
   }
 }
 
-/** The position that an id stands for, also that of an entry without changes; null: it is none. */
+/** Parses a transaction id or a log index into a position; null if it is malformed. */
 export function parsePosition(id: string): Position | null {
   const [, index = '', count] = /^(\d{1,15})(?:\.(\d{1,9}))?$/.exec(id) ?? [];
   if (index === '') return null;
-  // All of an entry is everything before the next one.
+  // The end of an entry is the same position as the start of the next entry.
   if (count === undefined) return { index: Number(index) + 1, count: 0 };
   return { index: Number(index), count: Number(count) };
 }
 
-/** What tells the changes of `tables`, and of the schema, from others; without tables all. */
+/** Returns a filter for schema changes and changes to `tables`. An empty list accepts all. */
 export function wantsTables(tables: readonly string[]): (change: Change) => boolean {
   const names = new Set(tables.map(foldName));
   if (names.size === 0) return () => true;

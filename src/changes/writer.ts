@@ -3,14 +3,14 @@ import type { RowSource } from '../result/row-source.ts';
 import { writeInteger, writeValue, writeValues } from '../result/typed-values.ts';
 import { CHANGES_VERSION, FLAG, KIND } from './layout.ts';
 
-/** The memory to write in is kept, unless it grew beyond this. */
+/** The write buffer is reused unless it has grown beyond this size. */
 const KEPT_BYTES_MAX = 1_048_576;
 
 /** A table whose changes are written. */
 export interface WrittenTable {
-  /** From `encodeTable`. */
+  /** The table's description, encoded by `encodeTable`. */
   readonly bytes: Uint8Array;
-  /** Its place among the tables that were used since the last `take`; -1: it was not. */
+  /** The position among the tables used since the last `take`; -1 if unused. */
   place: number;
 }
 
@@ -22,25 +22,25 @@ export interface UpdatedRow {
   readonly after: RowSource;
 }
 
-/** Writes what layout.ts describes, in pieces of about `pieceBytes`. */
+/** Encodes changes as described in layout.ts, in pieces of about `pieceBytes`. */
 export class ChangesWriter {
   readonly #pieceBytes: number;
   #items = new ByteWriter(4096);
   #tables: WrittenTable[] = [];
   #flags = 0;
-  /** Where pieces end, besides the last one. */
+  /** The end offsets of all pieces except the last. */
   #ends: number[] = [];
 
   constructor(pieceBytes: number) {
     this.#pieceBytes = pieceBytes;
   }
 
-  /** Bytes since the last `take`. */
+  /** The number of bytes written since the last `take`. */
   get length(): number {
     return this.#items.length;
   }
 
-  /** Forgets what comes after the first `length` bytes. */
+  /** Truncates the output to `length` bytes. */
   cut(length: number): void {
     this.#items.cut(length);
     while ((this.#ends.at(-1) ?? 0) > length) this.#ends.pop();
@@ -77,18 +77,18 @@ export class ChangesWriter {
     items.u8(0);
   }
 
-  /** The schema was changed by `sql`. */
+  /** Records that `sql` changed the schema. */
   schema(sql: string): void {
     this.#items.u8(KIND.schema).text(sql);
     this.#flags |= FLAG.schema;
   }
 
-  /** A transaction is complete. */
+  /** Marks the end of a transaction. */
   end(): void {
     this.#items.u8(KIND.end);
   }
 
-  /** What was written since the last call; nothing when that is nothing. */
+  /** Returns the pieces written since the last call, if any, and resets the writer. */
   take(): readonly Uint8Array[] {
     const items = this.#items.view();
     if (items.length === 0) return [];
