@@ -26,13 +26,13 @@ function open(key: string, fields: object = {}, environment: Environment = {}): 
 
 testStore(open);
 
-test('Consul is asked in the place that is configured', async () => {
+test('Consul requests use the configured scope', async () => {
   await open('a b/c', { datacenter: 'north', namespace: 'n', partition: 'p' }).find(signal);
   const request = 'GET /v1/kv/a%20b/c/leader?raw=&consistent=&dc=north&ns=n&partition=p';
   assert.equal(consul.requests.at(-1), request);
 });
 
-test('Consul is found by the variables of its own client', async () => {
+test('the standard Consul environment variables are used', async () => {
   await using other = new FakeConsul();
   await other.start();
   other.token = 's$cret';
@@ -60,13 +60,14 @@ test('a token comes from the configuration or a file, and errors do not show it'
   await assert.rejects(refused.find(signal), {
     code: 'not-ready',
     message:
-      'Cannot read the key a/leader of consul-kv: it answers 403: Permission denied: token lacks ' +
+      'Cannot read the key a/leader of consul-kv: the server returned 403: ' +
+      'Permission denied: token lacks ' +
       `permission 'key:read' on "a/leader"`,
   });
   assert.doesNotMatch(JSON.stringify(refused.status()), /hidden/);
 });
 
-test('the key of rqlite names its leader, and another value none', async () => {
+test('a leader stored by rqlite is read, and a malformed value is rejected', async () => {
   consul.set('rqlite/leader', '{"id":"1","api_addr":"http://h:4001","addr":"h:4002"}');
   const rqlite = open('rqlite');
   assert.deepEqual((await rqlite.find(signal)).addresses, ['h:4002']);
@@ -77,7 +78,7 @@ test('the key of rqlite names its leader, and another value none', async () => {
   }
 });
 
-test('a service that does not answer is an error after some seconds', async (context) => {
+test('a request to an unresponsive service times out', async (context) => {
   const server = createServer();
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const { port } = server.address() as AddressInfo;
@@ -92,7 +93,7 @@ test('a service that does not answer is an error after some seconds', async (con
   server.close();
 });
 
-test('a service that cannot be reached is an error, and shown', async () => {
+test('an unreachable service causes an error that status() shows', async () => {
   const gone = new FakeConsul();
   await gone.start();
   const { address } = gone;

@@ -10,12 +10,12 @@ interface ConsulOptions {
   readonly key: string;
   readonly server: URL;
   readonly headers: Readonly<Record<string, string>>;
-  /** Where in Consul the key is: data center, namespace, partition. */
+  /** The Consul data center, namespace and partition of the key. */
   readonly scope: Readonly<Record<string, string>>;
   readonly tls: TlsOptions;
 }
 
-/** A key of Consul, by the configuration of its client and the variables that this knows. */
+/** Creates a store for a Consul key from Consul's client settings and environment variables. */
 export function consulIn(fields: Fields, key: string, environment: Environment): Store {
   const text = (name: string, variable: string): string =>
     fields.text(name, (environment[variable] ?? '') === '' ? '' : `$${variable}`);
@@ -38,7 +38,7 @@ export function consulIn(fields: Fields, key: string, environment: Environment):
   return new ConsulStore({ key: `${key}/leader`, server, headers, scope, tls });
 }
 
-/** Asks the HTTP API of Consul: https://developer.hashicorp.com/consul/api-docs/kv */
+/** A client of the HTTP API of Consul: https://developer.hashicorp.com/consul/api-docs/kv */
 class ConsulStore implements Store {
   readonly mode = 'consul-kv';
   readonly key: string;
@@ -49,7 +49,7 @@ class ConsulStore implements Store {
     this.#options = options;
   }
 
-  /** `consistent`: the leader makes sure that it still is one. */
+  /** Reads in `consistent` mode, in which Consul's leader first confirms its leadership. */
   read(signal: AbortSignal): Promise<string | null> {
     return this.#send({ method: 'GET', query: { raw: '', consistent: '' }, body: '' }, signal);
   }
@@ -58,11 +58,11 @@ class ConsulStore implements Store {
     if (await this.#put(value, { cas: '0' }, signal)) return value;
     const there = await this.read(signal);
     if (there !== null) return there;
-    throw new Error('somebody has removed it at this moment');
+    throw new Error('the key was deleted concurrently');
   }
 
   async write(value: string, signal: AbortSignal): Promise<void> {
-    if (!(await this.#put(value, {}, signal))) throw new Error('the value is not stored');
+    if (!(await this.#put(value, {}, signal))) throw new Error('Consul rejected the write');
   }
 
   async #put(
@@ -71,8 +71,7 @@ class ConsulStore implements Store {
     signal: AbortSignal,
   ): Promise<boolean> {
     const answer = (await this.#send({ method: 'PUT', query, body }, signal))?.trim();
-    if (answer !== 'true' && answer !== 'false')
-      throw new Error('its answer is not that of Consul');
+    if (answer !== 'true' && answer !== 'false') throw new Error('the response is not from Consul');
     return answer === 'true';
   }
 

@@ -1,11 +1,11 @@
 import { messageOf, QuorliteError } from '../base/errors.ts';
 
-/** What a service answered last, for `/status`. */
+/** Tracks the last successful request and the last error of a discovery service, for `/status`. */
 export class Contact {
   #at: Date | null = null;
   #error = '';
 
-  /** With rqlite's names; what there is not is left out, as there. */
+  /** Uses rqlite's field names and, like rqlite, omits empty fields. */
   get status(): Readonly<Record<string, unknown>> {
     return {
       ...(this.#at === null ? {} : { last_contact: this.#at.toISOString() }),
@@ -14,9 +14,9 @@ export class Contact {
   }
 
   /**
-   * What `ask` gives.
+   * Calls `ask`, records the outcome and returns the result.
    *
-   * @param task continues `Cannot `
+   * @param task the text after `Cannot ` in the error message
    * @throws {QuorliteError} `not-ready` when `ask` fails; the reason of `signal` once it is aborted
    */
   async make<T>(task: string, ask: () => Promise<T>, signal: AbortSignal): Promise<T> {
@@ -28,7 +28,7 @@ export class Contact {
       return answer;
     } catch (error) {
       signal.throwIfAborted();
-      // Those of OpenSSL end a line.
+      // OpenSSL's error messages end with a newline.
       this.#error = messageOf(error).trim();
       const message = `Cannot ${task}: ${this.#error}`;
       throw new QuorliteError('not-ready', message, { cause: error });

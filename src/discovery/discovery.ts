@@ -1,66 +1,64 @@
 import type { Address, Incarnation, NodeId } from '../base/ids.ts';
 
-/** Ways to find the nodes of a cluster; all but `gossip` are rqlite's. */
+/** The ways to find the nodes of a cluster. rqlite supports all of them except `gossip`. */
 export const DISCOVERY_MODES = ['dns', 'dns-srv', 'etcd-kv', 'consul-kv', 'gossip'] as const;
 
-/** One of them. */
+/** The name of a discovery mode. */
 export type DiscoveryMode = (typeof DISCOVERY_MODES)[number];
 
-/** A node as a key-value store names it. */
+/** A node as recorded in a key-value store. */
 export interface DiscoveredNode {
   readonly id: NodeId;
   readonly incarnation: Incarnation;
   /** Where other nodes connect. */
   readonly peerAddress: Address;
-  /** Where clients connect: `http://host:port`; empty: nowhere. */
+  /** The URL for clients, `http://host:port`; empty if the node has none. */
   readonly clientUrl: string;
 }
 
-/** Where nodes of the cluster can be. */
+/** The result of a search for the cluster's nodes. */
 export interface Found {
   /**
-   * Their peer addresses, sorted, one of each node. With DNS they are all there are, whether they
-   * run or not, and hosts are IP addresses; a key-value store names the last leader. Empty: none
-   * are known yet.
+   * One peer address per node, sorted; empty if no node is known yet. DNS returns the IP addresses
+   * of all nodes, running or not. A key-value store returns only the last leader.
    */
   readonly addresses: readonly Address[];
-  /** Whether this node is one of them, also when it tells others a name instead of the address. */
+  /** Whether `addresses` includes this node, even if the node advertises a host name. */
   readonly hasSelf: boolean;
 }
 
 /**
- * Where the other nodes of a cluster are, as a service outside of it knows. Every request has a
- * time limit. When the service cannot be asked, that is a `QuorliteError`, and a later try may
- * succeed; once `signal` is aborted, its reason is thrown.
+ * Finds the other nodes of a cluster through an external service. Every request has a timeout. If
+ * the service is unavailable, methods throw a `QuorliteError` and can be retried. Once `signal` is
+ * aborted, they throw its reason.
  */
 export interface Discovery {
   readonly mode: DiscoveryMode;
 
-  /** Talks to other nodes at `address` until `signal` is aborted; missing: it has no need to. */
+  /** Listens on `address` for other nodes until `signal` is aborted. Only gossip needs this. */
   listen?(at: { readonly address: Address; readonly secret: string }, signal: AbortSignal): void;
 
-  /** Asks for the nodes. */
+  /** Looks up the addresses of the nodes. */
   find(signal: AbortSignal): Promise<Found>;
 
   /**
-   * Asks to be the one node that founds the cluster. Only a node whose data directory belongs to
-   * no cluster may ask. True: `self` founds it, and no other node does; it gets the same answer
-   * when it asks again, also after a restart. False: the cluster is where `find` says. With DNS
-   * always false: there the nodes have to agree among themselves.
+   * Tries to become the single node that creates the cluster. Call it only if the data directory
+   * belongs to no cluster. Returns true for exactly one node, including on repeated calls and after
+   * a restart. Other nodes get false and must use `find`. With DNS it always returns false, and the
+   * nodes must agree among themselves.
    *
-   * @throws {QuorliteError} `wrong-incarnation` when this node was the last leader, and has lost
-   *   its data since: soon another node is the leader, or the cluster is gone and people have to
-   *   remove its key
+   * @throws {QuorliteError} `wrong-incarnation` if this node was the last leader and has since lost
+   * its data. Either another node will become leader, or an operator must remove the cluster's key.
    */
   claim(self: DiscoveredNode, signal: AbortSignal): Promise<boolean>;
 
   /**
-   * Tells a key-value store who leads, for nodes that come later; nothing is written when it knows.
-   * `keepReporting` calls this at an interval, since what an earlier leader told may arrive later.
-   * With DNS it does nothing.
+   * Records the leader in the key-value store for nodes that join later, unless it is already
+   * recorded. `keepReporting` repeats this call, because a delayed write of an earlier leader may
+   * overwrite the value. Does nothing with DNS.
    */
   report(leader: DiscoveredNode, signal: AbortSignal): Promise<void>;
 
-  /** For `/status`, under the key `disco`, with rqlite's names. It has no secrets. */
+  /** The `disco` section of `/status`, using rqlite's field names. It contains no secrets. */
   status(): Readonly<Record<string, unknown>>;
 }

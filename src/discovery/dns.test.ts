@@ -14,7 +14,7 @@ function open(mode: DiscoveryMode, fields: object, environment: Environment = {}
   return parseDiscovery(options, { self: 'localhost:4002', environment });
 }
 
-test('find() resolves a name as other programs do, and says so in status()', async () => {
+test('find() uses the system resolver, and status() shows the result', async () => {
   const discovery = open('dns', { name: 'localhost' });
   const addresses = ['127.0.0.1:4002'];
   assert.deepEqual(await discovery.find(signal), { addresses, hasSelf: true });
@@ -24,7 +24,7 @@ test('find() resolves a name as other programs do, and says so in status()', asy
   assert.deepEqual(status, expected);
 });
 
-test('find() takes the hosts of the variable instead, as rqlite does', async () => {
+test('find() prefers the hosts in the environment variable, as rqlite does', async () => {
   const variable = (hosts: string) => ({ RQLITE_DISCO_DNS_HOSTS: hosts });
   const given = variable('localhost:4004, [::1]:4002');
   assert.deepEqual(await open('dns', {}, given).find(signal), {
@@ -37,7 +37,7 @@ test('find() takes the hosts of the variable instead, as rqlite does', async () 
   });
 });
 
-test('find() asks a silent server once, however often it is called', async (context) => {
+test('find() runs only one lookup while the server is unresponsive', async (context) => {
   const answer = Promise.withResolvers<readonly string[]>();
   let looks = 0;
   const look = () => {
@@ -50,7 +50,7 @@ test('find() asks a silent server once, however often it is called', async (cont
   const left = assert.rejects(discovery.find(leaving.signal), reason);
   leaving.abort(reason);
   await left;
-  // The types do not have it yet.
+  // Node's type declarations do not include this API yet.
   context.mock.timers.enable({ apis: ['AbortSignal.timeout' as 'setTimeout'] });
   const late = assert.rejects(discovery.find(signal), {
     code: 'not-ready',
@@ -66,6 +66,6 @@ test('find() asks a silent server once, however often it is called', async (cont
   assert.equal(looks, 2);
 });
 
-test('claim() founds nothing with DNS', async () => {
+test('claim() always returns false with DNS', async () => {
   assert.equal(await open('dns', {}).claim(nodeOf('a'), signal), false);
 });

@@ -8,30 +8,30 @@ import type { Discovery, Found } from './discovery.ts';
 import { addressesOf, addressesOfServices } from './look-up.ts';
 import { within } from './within.ts';
 
-/** The system asks two servers for 5 s each, unless it is configured otherwise. */
+/** The lookup timeout. By default the system resolver tries two servers for 5 s each. */
 const WAIT_MS = 10_000;
 
-/** What rqlite takes instead of an answer of the DNS, in tests. */
+/** An environment variable that overrides the DNS result, as used in rqlite's tests. */
 const HOSTS_VARIABLE = 'RQLITE_DISCO_DNS_HOSTS';
 
-/** A name in the DNS whose records are the nodes. */
+/** A DNS name whose records list the nodes. */
 export interface Place {
   readonly mode: 'dns' | 'dns-srv';
-  /** Where other nodes reach this one. */
+  /** The peer address of this node. */
   readonly self: Address;
-  /** For `/status`. */
+  /** Details shown in `/status`. */
   readonly about: Readonly<Record<string, string | number>>;
   readonly look: () => Promise<readonly Address[]>;
 }
 
 interface Settings {
-  /** The name, unless there is one in the configuration. */
+  /** The default DNS name, used if the configuration has none. */
   readonly key: string;
   readonly self: Address;
   readonly environment: Environment;
 }
 
-/** Nodes with the addresses of one name, and the same port. */
+/** Creates a discovery that resolves one host name. All nodes use the same port. */
 export function hostsIn(fields: Fields, { key, self, environment }: Settings): Discovery {
   const host = fields.text('name', key);
   const port = fields.port('port', parseAddress(self)?.port ?? 0);
@@ -40,7 +40,7 @@ export function hostsIn(fields: Fields, { key, self, environment }: Settings): D
   return new DnsDiscovery({ mode: 'dns', self, about: { name: host, port }, look });
 }
 
-/** Nodes with an SRV record each, of `_service._tcp.name`. */
+/** Creates a discovery that reads the SRV records of `_service._tcp.name`, one per node. */
 export function servicesIn(fields: Fields, { key, self }: Settings): Discovery {
   const name = fields.text('name', key);
   const service = fields.text('service', key);
@@ -50,7 +50,7 @@ export function servicesIn(fields: Fields, { key, self }: Settings): Discovery {
   return new DnsDiscovery({ mode: 'dns-srv', self, about, look });
 }
 
-/** The addresses of the variable; null when it is not set. */
+/** Parses the addresses in `HOSTS_VARIABLE`; null if it is not set. */
 function hostsOf(variable: string): readonly Address[] | null {
   if (variable === '') return null;
   const hosts = variable.split(',').map((host) => host.trim());
@@ -61,8 +61,8 @@ function hostsOf(variable: string): readonly Address[] | null {
 }
 
 /**
- * One look-up at a time, which goes on when nobody waits for it any more: while a server is silent,
- * each takes one of the few threads that the files of this node need too.
+ * Discovery by DNS. Only one lookup runs at a time, even after its caller has timed out: a stuck
+ * lookup occupies a thread of the small pool that file I/O also needs.
  */
 export class DnsDiscovery implements Discovery {
   readonly mode: Place['mode'];

@@ -4,7 +4,7 @@ import { ask, serverUrl, type TlsOptions } from './http.ts';
 import type { Store } from './store.ts';
 import { tlsIn } from './tls.ts';
 
-/** Of etcd's client in Go: they are about its connections, and there are none here. */
+/** Connection settings of etcd's Go client. They are ignored: we keep no connections open. */
 const CONNECTION_FIELDS = [
   'auto-sync-interval',
   'dial-timeout',
@@ -16,7 +16,7 @@ const CONNECTION_FIELDS = [
 
 interface EtcdOptions {
   readonly key: string;
-  /** Of servers of one cluster. */
+  /** The URLs of the servers of one etcd cluster. */
   readonly endpoints: readonly URL[];
   readonly username: string;
   readonly password: string;
@@ -32,7 +32,7 @@ interface Transaction {
   readonly responses?: readonly { readonly response_range?: Range }[];
 }
 
-/** A key of etcd, by the configuration of its client. */
+/** Creates a store for an etcd key from etcd's client settings. */
 export function etcdIn(fields: Fields, key: string): Store {
   const scheme = fields.has('tls_config') ? 'https' : 'http';
   const endpoints = (fields.texts('endpoints') ?? ['localhost:2379']).map((text) => {
@@ -48,12 +48,12 @@ export function etcdIn(fields: Fields, key: string): Store {
   return new EtcdStore({ key: `/${key}/leader`, endpoints, username, password, tls });
 }
 
-/** Asks the JSON gateway of etcd 3.4 and later. */
+/** A client of the JSON gateway of etcd 3.4 and later. */
 class EtcdStore implements Store {
   readonly mode = 'etcd-kv';
   readonly key: string;
   readonly #options: EtcdOptions;
-  /** The last one that answered is asked first. */
+  /** The endpoint that responded most recently is tried first. */
   #endpoints: readonly URL[];
 
   constructor(options: EtcdOptions) {
@@ -77,14 +77,14 @@ class EtcdStore implements Store {
     if (succeeded === true) return value;
     const there = valueIn(responses?.[0]?.response_range ?? {});
     if (there !== null) return there;
-    throw new Error('its answer has no value');
+    throw new Error('the response has no value');
   }
 
   async write(value: string, signal: AbortSignal): Promise<void> {
     await this.#send('kv/put', { key: base64(this.key), value: base64(value) }, signal);
   }
 
-  /** The answer of the first endpoint that has one. */
+  /** Tries the endpoints in order and returns the first successful response. */
   async #send<T>(path: string, body: object, signal: AbortSignal): Promise<T> {
     const reasons: string[] = [];
     for (const endpoint of this.#endpoints) {
@@ -101,7 +101,7 @@ class EtcdStore implements Store {
     throw new Error(reasons.join('; '));
   }
 
-  /** Tokens end after some minutes, and requests are rare: each has its own. */
+  /** Fetches a new token for each request: tokens expire in minutes, and requests are rare. */
   async #authorization(endpoint: URL, signal: AbortSignal): Promise<Record<string, string>> {
     const { username: name, password } = this.#options;
     if (name === '') return {};

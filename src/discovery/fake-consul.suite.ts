@@ -3,11 +3,11 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 
-/** The key-value store of Consul, as https://developer.hashicorp.com/consul/api-docs/kv has it. */
+/** A fake of Consul's key-value API: https://developer.hashicorp.com/consul/api-docs/kv */
 export class FakeConsul implements AsyncDisposable {
-  /** Requests as they came: method and URL. */
+  /** The method and URL of each request received. */
   readonly requests: string[] = [];
-  /** What `X-Consul-Token` must be; empty: anybody may. */
+  /** The required `X-Consul-Token`; empty if none is required. */
   token = '';
   readonly #pairs = new Map<string, string>();
   readonly #server = createServer((request, response) => {
@@ -23,7 +23,7 @@ export class FakeConsul implements AsyncDisposable {
     return `127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
   }
 
-  /** Stores what somebody else has written. */
+  /** Sets a key directly, as if another client had written it. */
   set(key: string, value: string): void {
     this.#pairs.set(key, value);
   }

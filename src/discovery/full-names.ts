@@ -1,7 +1,7 @@
 /**
- * The full names that `name` may mean, in the order to try them. `configuration` is the text of
- * resolv.conf(5): Node looks for SRV records of full names only, and in Kubernetes people give
- * short ones.
+ * Expands `name` to fully qualified names, in the order to try them. `configuration` is the content
+ * of resolv.conf(5). Node resolves SRV records only for full names, but short names are common in
+ * Kubernetes.
  */
 export function fullNames(name: string, configuration: string): readonly string[] {
   if (name.endsWith('.')) return [name];

@@ -14,7 +14,7 @@ test('encodeGossip() writes the golden bytes', () => {
   assert.deepEqual(decodeGossip(BYTES, 'key'), [['a:1', 300]]);
 });
 
-test('decodeGossip() ignores strangers, damage, and addresses that nobody can have', () => {
+test('decodeGossip() ignores wrong keys, corrupted data and invalid addresses', () => {
   assert.deepEqual(decodeGossip(BYTES, 'other'), []);
   assert.deepEqual(
     decodeGossip(

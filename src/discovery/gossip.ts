@@ -12,34 +12,34 @@ import type { Discovery, Found } from './discovery.ts';
 const VERSION = 1;
 const MAC_BYTES = 32;
 
-/** Each round, a node sends what it knows to one seed and to some random nodes. */
+/** Each round, a node sends its list of nodes to one seed and to some random nodes. */
 const ROUND_MS = 500;
 const FANOUT = 2;
 
-/** A node that nobody has heard from for so long is forgotten. */
+/** A node is forgotten when no other node has heard from it for this long. */
 const SILENCE_MS = 10_000;
 
-/** All of them have to fit in one datagram. */
+/** The list of nodes must fit in one datagram. */
 const NODES_MAX = 100;
 
-/** What a node gossips with. */
+/** The gossip settings of a node. */
 export interface GossipSettings {
   readonly key: string;
   readonly self: Address;
   readonly seeds: readonly Address[];
 }
 
-/** Nodes, each with the milliseconds since somebody heard from it. */
+/** Node addresses, each with the milliseconds since any node last heard from it. */
 type Sightings = readonly (readonly [address: Address, ageMs: number])[];
 
-/** Gossip that begins with the field `seeds`. */
+/** Creates a gossip discovery that first contacts the addresses in the field `seeds`. */
 export function gossipIn(fields: Fields, { key, self }: Omit<GossipSettings, 'seeds'>): Discovery {
   const seeds = fields.texts('seeds') ?? [];
   if (!seeds.every(isReachable)) throw fields.refusal('seeds', 'must be a list of host:port');
   return new Gossip({ key, self, seeds });
 }
 
-/** Nodes tell each other which nodes they know, by UDP on the number of their peer port. */
+/** Nodes exchange their lists of known nodes over UDP, using the same port number as for peers. */
 class Gossip implements Discovery {
   readonly mode = 'gossip';
   readonly #settings: GossipSettings;
@@ -106,27 +106,27 @@ class Gossip implements Discovery {
     const now = performance.now();
     for (const [address, at] of this.#heardAt)
       if (now - at > SILENCE_MS) this.#heardAt.delete(address);
-    // The time on the way counts as one round, so that passing news on does not keep it fresh.
+    // Add one round for transit time, so that an entry ages each time it is forwarded.
     const others = [...this.#heardAt].map(
       ([address, at]) => [address, Math.ceil(now - at) + ROUND_MS] as const,
     );
     const bytes = encodeGossip([[self, 0], ...others], key);
     for (const to of new Set([...pick(seeds, 1), ...pick([...this.#heardAt.keys()], FANOUT)])) {
       const { host, port } = parseAddress(to) ?? {};
-      // The next round makes up for a datagram that cannot be sent.
+      // Ignore send errors: the next round sends the list again.
       socket.send(bytes, port, host, () => {});
     }
   }
 }
 
-/** HMAC-SHA256 of the rest; u8 version; varint count; for each: text address, varint age. */
+/** Format: HMAC-SHA256 of the rest, u8 version, varint count, then (text address, varint age). */
 export function encodeGossip(sightings: Sightings, key: string): Uint8Array {
   const body = new ByteWriter().u8(VERSION).varint(sightings.length);
   for (const [address, ageMs] of sightings) body.text(address).varint(ageMs);
   return Buffer.concat([macOf(body.view(), key), body.view()]);
 }
 
-/** Empty when it is malformed or from a stranger. Bytes after the list are skipped. */
+/** Returns an empty list if the datagram is malformed or has a wrong MAC. Ignores extra bytes. */
 export function decodeGossip(bytes: Uint8Array, key: string): Sightings {
   const body = bytes.subarray(MAC_BYTES);
   if (body[0] !== VERSION || !timingSafeEqual(macOf(body, key), bytes.subarray(0, MAC_BYTES)))

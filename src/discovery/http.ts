@@ -4,23 +4,23 @@ import type { SecureContext } from 'node:tls';
 
 import { within } from './within.ts';
 
-/** Of one request, its answer included. */
+/** Timeout of one request, including reading the response. */
 const REQUEST_MS = 5000;
 
-/** An answer is one small value, or an error. */
+/** Maximum response size. A normal response is one small value or an error. */
 const ANSWER_BYTES_MAX = 1024 * 1024;
 
-/** Of what a service says when it refuses. */
+/** How much of an error response is quoted in the error message. */
 const REASON_CHARACTERS_MAX = 200;
 
-/** How a server is checked, and this node is known to it; empty for plain HTTP. */
+/** TLS settings for server verification and the client certificate; empty for plain HTTP. */
 export interface TlsOptions {
   readonly secureContext?: SecureContext;
   readonly rejectUnauthorized?: boolean;
   readonly servername?: string;
 }
 
-/** One request; `fetch` knows no certificates of its own. */
+/** An HTTP request. `fetch` is not used because it does not accept custom certificates. */
 export interface HttpRequest {
   readonly url: URL;
   readonly method: 'GET' | 'PUT' | 'POST';
@@ -29,18 +29,15 @@ export interface HttpRequest {
   readonly tls: TlsOptions;
 }
 
-/** The text of a successful answer; null when there is nothing at this URL. */
+/** Sends a request and returns the response body; null for status 404. */
 export async function ask(asked: HttpRequest, signal: AbortSignal): Promise<string | null> {
   const { status, text } = await within(REQUEST_MS, signal, (limited) => exchange(asked, limited));
   if (status === 404) return null;
   if (status === 200) return text;
-  throw new Error(`it answers ${status}: ${text.trim().slice(0, REASON_CHARACTERS_MAX)}`);
+  throw new Error(`the server returned ${status}: ${text.trim().slice(0, REASON_CHARACTERS_MAX)}`);
 }
 
-/**
- * The URL of a server that is given as `host:port`, or with `http` or `https` before; null when it
- * is something else.
- */
+/** Parses `host:port`, optionally prefixed with `http://` or `https://`; null if malformed. */
 export function serverUrl(text: string, scheme: string): URL | null {
   const url = URL.parse(text.includes('://') ? text : `${scheme}://${text}`);
   const isServer = url !== null && /^https?:$/.test(url.protocol) && url.href === `${url.origin}/`;
@@ -64,7 +61,7 @@ async function textOf(response: IncomingMessage): Promise<string> {
   let bytes = 0;
   for await (const chunk of response as AsyncIterable<Buffer>) {
     bytes += chunk.length;
-    if (bytes > ANSWER_BYTES_MAX) throw new Error('its answer is too large');
+    if (bytes > ANSWER_BYTES_MAX) throw new Error('the response is too large');
     chunks.push(chunk);
   }
   return Buffer.concat(chunks).toString('utf8');

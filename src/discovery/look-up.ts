@@ -5,12 +5,12 @@ import { formatAddress, type HostPort } from '../base/address.ts';
 import type { Address } from '../base/ids.ts';
 import { fullNames } from './full-names.ts';
 
-/** There is no such name, or it has no such records: it may come. */
+/** Error codes for a name or record that does not exist. It may be created later. */
 const MISSING: readonly unknown[] = ['ENOTFOUND', 'ENODATA'];
 
 /**
- * The addresses of a host, as the system resolves names for every program, `/etc/hosts` included.
- * A node can have one of IPv4 and one of IPv6: only the former counts.
+ * Resolves a host with the system resolver, which includes `/etc/hosts`. IPv6 addresses are used
+ * only if there are no IPv4 addresses, so that no node is counted twice.
  */
 export async function addressesOf({ host, port }: HostPort): Promise<readonly Address[]> {
   const all = await orNone(lookup(host, { all: true }));
@@ -20,10 +20,10 @@ export async function addressesOf({ host, port }: HostPort): Promise<readonly Ad
   );
 }
 
-/** Those of the hosts that the SRV records of a name have; of the first full name with records. */
+/** Resolves the hosts in the SRV records of `name`, using the first full name that has records. */
 export async function addressesOfServices(name: string): Promise<readonly Address[]> {
   const addresses: Address[] = [];
-  // A new one knows the servers that this machine has now.
+  // A new resolver picks up the machine's current DNS servers.
   const resolver = new Resolver();
   for (const fullName of fullNames(name, resolverConfiguration())) {
     const records = await orNone(resolver.resolveSrv(fullName));
@@ -43,7 +43,7 @@ async function orNone<T>(records: Promise<readonly T[]>): Promise<readonly T[]> 
   }
 }
 
-/** Some systems have none. */
+/** Reads resolv.conf. Returns an empty string on systems without that file. */
 function resolverConfiguration(): string {
   try {
     return readFileSync('/etc/resolv.conf', 'utf8');

@@ -19,7 +19,7 @@ function parse(options: Partial<DiscoveryOptions>, self = 'a:4002'): Discovery {
   return parseDiscovery(complete, { self, environment });
 }
 
-test('parseDiscovery() takes what rqlite does, as text or from a file', () => {
+test('parseDiscovery() accepts the rqlite configuration, inline or from a file', () => {
   const config = '{"name": "$NAME", "port": $PORT}';
   const file = path.join(FOLDER, 'dns.json');
   writeFileSync(file, config);

@@ -10,26 +10,26 @@ import { etcdIn } from './etcd.ts';
 import { gossipIn } from './gossip.ts';
 import { StoreDiscovery } from './store.ts';
 
-/** What a user says about the discovery of nodes. */
+/** The user's options for node discovery. */
 export interface DiscoveryOptions {
   readonly mode: DiscoveryMode;
-  /** The name of the cluster in the service; names in the DNS are this too, unless configured. */
+  /** The name of the cluster in the discovery service, and the default DNS name. */
   readonly key: string;
-  /** A JSON object, or the path of a file with one; null: there is none. */
+  /** A JSON object or the path of a JSON file; null for the defaults. */
   readonly config: string | null;
 }
 
-/** Where it happens. */
+/** The address and environment of the node that runs the discovery. */
 export interface DiscoverySurroundings {
-  /** Where other nodes reach this one. Nodes found by DNS have its port unless configured. */
+  /** The peer address of this node. Its port is the default for nodes found by DNS. */
   readonly self: Address;
   readonly environment: Environment;
 }
 
 /**
- * The discovery that `options` ask for; nothing is asked yet.
+ * Creates the discovery that `options` describe, without sending any request.
  *
- * @throws {QuorliteError} `configuration`, with the field and what it must be
+ * @throws {QuorliteError} `configuration`; the message names the field and its valid values
  */
 export function parseDiscovery(
   { mode, key, config }: DiscoveryOptions,

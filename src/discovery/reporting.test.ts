@@ -28,7 +28,7 @@ test('keepReporting() reports a leader at once and then at an interval', async (
   });
   const options = { discovery, leader: () => leader, logger: silentLogger };
   const ended = keepReporting(options, ending.signal);
-  /** Reports within so many seconds. */
+  /** Advances the clock by `seconds` and returns the reports made in that time. */
   const during = async (seconds: number): Promise<string> => {
     reports.length = 0;
     for (let second = 0; second < seconds; second++) {

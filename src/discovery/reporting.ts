@@ -4,21 +4,21 @@ import { messageOf } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
 import type { DiscoveredNode, Discovery } from './discovery.ts';
 
-/** How often it is looked whether this node leads. */
+/** How often to check whether this node is the leader. */
 const LOOK_MS = 1000;
 
-/** A leader reports at its first look, and then at every one of so many. */
+/** A leader reports itself at the first check, and then once per this many checks. */
 const LOOKS_PER_REPORT = 10;
 
-/** What reports are made of. */
+/** The options of `keepReporting`. */
 export interface ReportingOptions {
   readonly discovery: Discovery;
-  /** This node while it leads; else null. */
+  /** Returns this node if it is the leader, otherwise null. */
   readonly leader: () => DiscoveredNode | null;
   readonly logger: Logger;
 }
 
-/** Reports this node whenever it leads. Resolves once `signal` ends it; never rejects. */
+/** Reports this node whenever it is the leader, until `signal` is aborted. Never rejects. */
 export async function keepReporting(options: ReportingOptions, signal: AbortSignal): Promise<void> {
   const { discovery, leader, logger } = options;
   let looks = 0;
@@ -30,10 +30,10 @@ export async function keepReporting(options: ReportingOptions, signal: AbortSign
       try {
         await discovery.report(node, signal);
       } catch (error) {
-        // The next look is another try.
+        // Retry at the next check.
         looks = 0;
         const reason = messageOf(error);
-        if (!signal.aborted) logger.warn?.('Cannot tell later nodes who leads', { reason });
+        if (!signal.aborted) logger.warn?.('Cannot report the leader to discovery', { reason });
       }
     }
     await timers.setTimeout(LOOK_MS, undefined, { signal }).catch(() => {});

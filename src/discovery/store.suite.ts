@@ -6,22 +6,22 @@ import type { DiscoveredNode, Discovery } from './discovery.ts';
 
 const { signal } = new AbortController();
 
-/** A node for a key-value store. */
+/** Creates a node record for tests. */
 export function nodeOf(id: string, incarnation: string = `${id}-1`): DiscoveredNode {
   const [peerAddress, clientUrl] = [`${id}.example:4002`, `http://${id}.example:4001`];
   return { id, incarnation, peerAddress, clientUrl };
 }
 
-/** Where the node is that `testStore` opens discoveries for. */
+/** The peer address of the local node in `testStore`. */
 export const SELF: Address = nodeOf('a').peerAddress;
 
-/** What holds for every key-value store. `open` gives the discovery of a cluster by its key. */
+/** Tests that every key-value store must pass. `open` creates a discovery for a cluster key. */
 export function testStore(open: (key: string) => Discovery): void {
   test('find() knows no nodes before there is a cluster', async () => {
     assert.deepEqual(await open('none').find(signal), { addresses: [], hasSelf: false });
   });
 
-  test('claim() lets one of many nodes found the cluster, however often they ask', async () => {
+  test('claim() succeeds for exactly one of many nodes, even when repeated', async () => {
     const nodes = Array.from({ length: 8 }, (_, at) => nodeOf(`n${at}`));
     const ask = () => Promise.all(nodes.map((node) => open('many').claim(node, signal)));
     const first = await ask();
@@ -40,14 +40,14 @@ export function testStore(open: (key: string) => Discovery): void {
       code: 'wrong-incarnation',
       message: /remove the key$/,
     });
-    // Without a permanent name it is known by its address.
+    // A node whose id has changed is recognized by its address.
     const renamed = { ...replaced, id: 'other' };
     await assert.rejects(discovery.claim(renamed, signal), { code: 'wrong-incarnation' });
     await discovery.report(nodeOf('b'), signal);
     assert.equal(await discovery.claim(replaced, signal), false);
   });
 
-  test('report() names the leader, also where nobody has founded a cluster by this', async () => {
+  test('report() records the leader, even if claim() was never called', async () => {
     const discovery = open('reported');
     for (const id of ['a', 'b', 'b', 'a']) {
       await discovery.report(nodeOf(id), signal);
@@ -57,7 +57,7 @@ export function testStore(open: (key: string) => Discovery): void {
     assert.equal(await discovery.claim(nodeOf('c'), signal), false);
   });
 
-  test('status() has what rqlite has, and the leader', async () => {
+  test('status() returns the fields of rqlite and the leader', async () => {
     const discovery = open('shown');
     const { mode } = discovery;
     assert.equal(discovery.status()['last_contact'], undefined);
@@ -69,7 +69,7 @@ export function testStore(open: (key: string) => Discovery): void {
     assert.deepEqual(status, { mode, leader: { id: 'a', incarnation: 'a-1', ...addresses } });
   });
 
-  test('what is aborted ends with the reason of its signal', async () => {
+  test('an aborted request rejects with the reason of its signal', async () => {
     const reason = new Error('enough');
     await assert.rejects(open('aborted').find(AbortSignal.abort(reason)), reason);
   });

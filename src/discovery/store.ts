@@ -4,18 +4,18 @@ import type { Address } from '../base/ids.ts';
 import { Contact } from './contact.ts';
 import type { DiscoveredNode, Discovery, Found } from './discovery.ts';
 
-/** One key of a key-value store. Rejects with what the store says. */
+/** One key of a key-value store. Methods reject with the store's error. */
 export interface Store {
   readonly mode: 'etcd-kv' | 'consul-kv';
   readonly key: string;
-  /** The newest value; null: there is none. */
+  /** Returns the current value, or null if the key does not exist. */
   read(signal: AbortSignal): Promise<string | null>;
-  /** Stores `value` if there is none yet, in one step. Gives the one that is there then. */
+  /** Atomically stores `value` if the key does not exist. Returns the key's resulting value. */
   create(value: string, signal: AbortSignal): Promise<string>;
   write(value: string, signal: AbortSignal): Promise<void>;
 }
 
-/** The value: rqlite's, and the data directory of the node. */
+/** The stored value: rqlite's fields, plus the incarnation of the node's data directory. */
 interface Leader {
   readonly id: string;
   readonly api_addr: string;
@@ -24,8 +24,8 @@ interface Leader {
 }
 
 /**
- * The last leader under a key. Who creates the key founds the cluster. Nobody ever removes it but
- * people, so no second cluster is founded while there is one.
+ * Discovery through a key that holds the last leader. The node that creates the key creates the
+ * cluster. Only an operator ever removes the key, which prevents a second cluster.
  */
 export class StoreDiscovery implements Discovery {
   readonly mode: Store['mode'];
@@ -34,7 +34,7 @@ export class StoreDiscovery implements Discovery {
   readonly #contact = new Contact();
   #leader: Leader | null = null;
 
-  /** `self`: where other nodes reach this one. */
+  /** `self` is the peer address of this node. */
   constructor(store: Store, self: Address) {
     this.mode = store.mode;
     this.#self = self;
@@ -59,9 +59,9 @@ export class StoreDiscovery implements Discovery {
     if (id !== self.id && addr !== self.peerAddress) return false;
     throw new QuorliteError(
       'wrong-incarnation',
-      `Cannot found or join a cluster: the last leader by ${this.#name} is this node (${id}, ` +
-        `${addr}), with data that it has no more. When other nodes of the cluster run, one of ` +
-        'them will take its place there; when the cluster is gone, remove the key',
+      `Cannot found or join a cluster: the last leader in ${this.#name} is this node (${id}, ` +
+        `${addr}), which has since lost its data. If other nodes are running, one of ` +
+        'them will become leader and update the key; if the cluster is gone, remove the key',
     );
   }
 
@@ -93,13 +93,13 @@ function encode({ id, incarnation, peerAddress, clientUrl }: DiscoveredNode): st
   return JSON.stringify(leader);
 }
 
-/** rqlite leaves out what is empty, and has no incarnation. */
+/** Parses a stored value. rqlite omits empty fields and writes no incarnation. */
 function decode(value: string): Leader {
   let fields: Partial<Leader> | null = null;
   try {
     fields = JSON.parse(value) as Partial<Leader> | null;
   } catch {
-    // It is refused below.
+    // Malformed JSON is rejected below.
   }
   const { id = '', api_addr = '', addr = '', incarnation = '' } = fields ?? {};
   if (typeof addr === 'string' && parseAddress(addr) !== null)

@@ -7,8 +7,8 @@ import type { Fields } from '../base/fields.ts';
 import type { TlsOptions } from './http.ts';
 
 /**
- * The field `tls_config`, with the names of Consul's client. Certificates are read now, so that a
- * wrong one ends the start; `isNeeded`: a server is asked by `https`.
+ * Parses the field `tls_config`, which uses Consul's option names. Certificates are loaded now, so
+ * that an invalid one fails at startup. `isNeeded` is true if any server uses `https`.
  */
 export function tlsIn(fields: Fields, isNeeded: boolean): TlsOptions {
   const sub = fields.fields('tls_config', {});
@@ -28,16 +28,16 @@ export function tlsIn(fields: Fields, isNeeded: boolean): TlsOptions {
     });
     return { secureContext, rejectUnauthorized, ...(servername === '' ? {} : { servername }) };
   } catch (error) {
-    throw fields.refusal('tls_config', `a certificate or key is wrong: ${messageOf(error)}`);
+    throw fields.refusal('tls_config', `a certificate or key is invalid: ${messageOf(error)}`);
   }
 }
 
-/** Those that come with Node, and those of this machine, as programs in Go have them. */
+/** Returns Node's bundled CA certificates plus the system's, which Go programs trust. */
 function knownAuthorities(): string[] {
   return [...new Set([...getCACertificates('bundled'), ...getCACertificates('system')])];
 }
 
-/** Of a file, or in the configuration itself: there rqlite takes it as Base64. */
+/** Reads PEM data from a file or an inline field. As in rqlite, inline data may be Base64. */
 function pemIn(sub: Fields, name: string): readonly string[] {
   const file = sub.text(`${name}_file`, '');
   const given = sub.text(`${name}_pem`, '');

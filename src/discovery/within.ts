@@ -1,4 +1,4 @@
-/** What `work` gives with a signal that also ends after `limitMs`; that is an error then. */
+/** Runs `work` with a signal that also aborts after `limitMs`, which causes a timeout error. */
 export async function within<T>(
   limitMs: number,
   signal: AbortSignal,
