@@ -1,9 +1,9 @@
 import { decodeText, encodeText } from '../base/bytes.ts';
 
-/** Begins a byte string that is not results; no protocol's results begin with it. */
+/** The first byte of an encoded failure. No protocol's results start with this byte. */
 const FAILURE_MARK = 0;
 
-/** In place of results: the whole reply fails with `message`. */
+/** Encodes a failure of the whole reply, which is sent instead of results. */
 export function encodeReplyFailure(message: string): Uint8Array {
   const text = encodeText(message);
   const bytes = new Uint8Array(1 + text.length);
@@ -12,7 +12,7 @@ export function encodeReplyFailure(message: string): Uint8Array {
   return bytes;
 }
 
-/** Why the whole reply fails, or null when `bytes` are results. rqlite's door answers 500. */
+/** Returns the failure message (status 500 in the rqlite API), or null if `bytes` are results. */
 export function replyFailure(bytes: Uint8Array): string | null {
   return bytes[0] === FAILURE_MARK ? decodeText(bytes.subarray(1)) : null;
 }

@@ -1,24 +1,24 @@
 /**
- * How a client wants its results, decided where the request came in and carried to the SQLite
- * worker as one small number, so that rows become the client's bytes there and nowhere else.
+ * The result format that a client requested. It is passed to the SQLite worker as one small number,
+ * so that the worker can encode rows directly in the client's format.
  */
 export interface ResultFormat {
   readonly protocol: ResultProtocol;
   /** Add the time each statement took. */
   readonly timings: boolean;
-  /** Rows as objects keyed by column. */
+  /** Encode rows as objects keyed by column name. */
   readonly associative: boolean;
-  /** BLOBs as arrays of integers instead of base64. */
+  /** Encode BLOBs as arrays of integers instead of base64. */
   readonly blobArrays: boolean;
-  /** Errors with the names of SQLite's result codes. */
+  /** Include the name of SQLite's result code in errors. */
   readonly errorCodes: boolean;
-  /** Columns with the name of their table: `city.id`. */
+  /** Prefix column names with their table: `city.id`. */
   readonly qualifiedColumns: boolean;
-  /** Integers as texts: JavaScript reads numbers beyond 2^53 as others. */
+  /** Encode integers as strings, because JavaScript rounds numbers beyond 2^53. */
   readonly integerTexts: boolean;
 }
 
-/** rqlite's results when nothing else is asked for. */
+/** The default result format of rqlite. */
 export const PLAIN_FORMAT: ResultFormat = {
   protocol: 'rqlite',
   timings: false,
@@ -30,15 +30,15 @@ export const PLAIN_FORMAT: ResultFormat = {
 };
 
 /**
- * What results can be encoded for: rqlite's JSON; Hrana's, also as the entries of a cursor; or
- * `typed`, for programs of ours, which has no use for the flags (typed-layout.ts).
+ * A result encoding: rqlite's JSON, Hrana's JSON, Hrana cursor entries, or `typed`. The last is
+ * quorlite's own binary format (typed-layout.ts) and ignores the format flags.
  */
 export type ResultProtocol = (typeof PROTOCOLS)[number];
 
-/** Their numbers begin with 1, and stand on the wire: new ones join at the end. */
+/** Positions in this list (from 1) are sent between nodes, so add new protocols at the end. */
 const PROTOCOLS = ['rqlite', 'hrana', 'hrana-cursor', 'typed'] as const;
 
-/** The number that means: nobody waits for this result. */
+/** The format number used when no client is waiting for the result. */
 export const NO_RESULT = 0;
 
 const TIMINGS = 1 << 8;
@@ -48,7 +48,7 @@ const ERROR_CODES = 1 << 11;
 const QUALIFIED_COLUMNS = 1 << 12;
 const INTEGER_TEXTS = 1 << 13;
 
-/** The number that carries `format` across threads and nodes; never `NO_RESULT`. */
+/** Encodes `format` as a number for other threads and nodes. Never returns `NO_RESULT`. */
 export function formatToNumber(format: ResultFormat): number {
   let code = PROTOCOLS.indexOf(format.protocol) + 1;
   if (format.timings) code |= TIMINGS;
@@ -60,7 +60,7 @@ export function formatToNumber(format: ResultFormat): number {
   return code;
 }
 
-/** The format of a number made by `formatToNumber`; unknown protocols read as rqlite's. */
+/** The inverse of `formatToNumber`. An unknown protocol decodes as `rqlite`. */
 export function formatFromNumber(code: number): ResultFormat {
   return {
     protocol: PROTOCOLS[(code & 0xff) - 1] ?? 'rqlite',

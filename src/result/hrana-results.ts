@@ -1,22 +1,22 @@
 /**
- * Hrana's results as bytes: for each statement a mark, its kind, and JSON, which never contains
- * the mark.
+ * The internal encoding of Hrana results. Each statement has a separator byte, a kind byte, and
+ * JSON, which never contains the separator.
  */
 
 /** ASCII's record separator. */
 export const HRANA_MARK = 0x1e;
 
-/** The byte after the mark. */
+/** The kind byte that follows `HRANA_MARK`. */
 export const HRANA_KIND = { result: 0x72, error: 0x65, skipped: 0x73 } as const;
 
-/** What came of one statement. */
+/** The outcome of one statement. */
 export interface HranaResult {
   readonly kind: keyof typeof HRANA_KIND;
-  /** A StmtResult, a description, or the entries of a cursor; an Error; or `null`. */
+  /** By `kind`: a StmtResult, description or cursor entries; an Error; or `null` if skipped. */
   readonly json: Uint8Array;
 }
 
-/** The results that a `HranaWriter` wrote, one for each statement. */
+/** Splits the output of a `HranaWriter` into one result per statement. */
 export function readHranaResults(bytes: Uint8Array): readonly HranaResult[] {
   const results: HranaResult[] = [];
   for (let start = 0; start < bytes.length;) {

@@ -20,7 +20,7 @@ function written(
   return results.map(({ kind, json }) => `${kind} ${new TextDecoder().decode(json)}`);
 }
 
-test('HranaWriter gives every value its type, integers as digits', () => {
+test('HranaWriter tags every value with its type and writes integers as strings', () => {
   const values = [
     null,
     1n,
@@ -57,7 +57,7 @@ test('HranaWriter gives every value its type, integers as digits', () => {
   ]);
 });
 
-test('HranaWriter shows numbers of changes, errors with codes, and what was skipped', () => {
+test('HranaWriter writes change counts, error codes and skipped statements', () => {
   assert.deepEqual(
     written((writer) => {
       writer.changes(INSERTED);
@@ -85,7 +85,7 @@ test('HranaWriter shows numbers of changes, errors with codes, and what was skip
   );
 });
 
-test('HranaWriter gives a cursor its entries line by line', () => {
+test('HranaWriter writes one cursor entry per line', () => {
   const write = (writer: RowsWriter): void => {
     writer.open([{ name: 'a', type: null, table: null }]);
     writer.row(new ValueRow([1n]));
@@ -104,7 +104,7 @@ test('HranaWriter gives a cursor its entries line by line', () => {
   ]);
 });
 
-test('HranaWriter forgets a result, and goes on where another one ended', () => {
+test('HranaWriter can rewind, and can resume the output of another writer', () => {
   const first = createRowsWriter({ ...PLAIN_FORMAT, protocol: 'hrana' });
   first.skipped();
   const { length } = first;

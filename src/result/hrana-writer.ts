@@ -1,5 +1,5 @@
 /**
- * Results as libSQL's Hrana protocol gives them, versions 2 and 3:
+ * Encodes results for libSQL's Hrana protocol, versions 2 and 3:
  * https://github.com/tursodatabase/libsql/blob/main/docs/HRANA_3_SPEC.md
  */
 
@@ -19,12 +19,12 @@ import type {
 
 const NO_COLUMNS: readonly ResultColumn[] = [];
 
-/** `"cols":[…]` of columns, made once per prepared statement. */
+/** Caches the encoded `"cols":[…]` of each prepared statement. */
 const heads = new WeakMap<readonly ResultColumn[], Uint8Array>();
 
 /**
- * Writes Hrana's JSON; `readHranaResults` takes the results apart. As a cursor a result is its
- * entries, a line each, the first one without its beginning: `"cols":[…]}`.
+ * Writes Hrana's JSON; `readHranaResults` splits the output into results. In cursor mode each entry
+ * is one line. The first line has only its tail, `"cols":[…]}`; the caller adds the rest.
  */
 export class HranaWriter implements RowsWriter {
   readonly #isCursor: boolean;
@@ -118,7 +118,7 @@ export class HranaWriter implements RowsWriter {
   }
 
   #begin(kind: keyof typeof HRANA_KIND): void {
-    assert(!this.#isOpen, () => 'Cannot begin a result: the one before is still open');
+    assert(!this.#isOpen, () => 'Cannot begin a result: the previous one is still open');
     this.#json.mark(HRANA_MARK);
     this.#json.mark(HRANA_KIND[kind]);
   }
@@ -154,7 +154,7 @@ export class HranaWriter implements RowsWriter {
     json.mark(MARK.closeObject);
   }
 
-  /** JSON has no infinity, but its parsers take a number that is too large for one. */
+  /** JSON has no infinity, but parsers read an overflowing number as infinity. */
   #real(value: number): void {
     if (Number.isFinite(value)) this.#json.real(value);
     else this.#json.ascii(value > 0 ? '1e999' : '-1e999');

@@ -1,6 +1,6 @@
 /**
- * JSON as Go's encoding/json prints it, which rqlite's clients see, appended to one growing buffer:
- * `<`, `>`, `&`, U+2028 and U+2029 escaped, floats in the shortest form that reads back equal.
+ * Writes JSON to a growing buffer exactly as Go's encoding/json does for rqlite: `<`, `>`, `&`,
+ * U+2028 and U+2029 are escaped, and floats use the shortest form that round-trips.
  */
 
 import { encodeText, LOOP_BYTES_MAX } from '../base/bytes.ts';
@@ -8,7 +8,7 @@ import { encodeText, LOOP_BYTES_MAX } from '../base/bytes.ts';
 /** Small results share memory: allocating for each would cost more than writing it. */
 const SLAB_BYTES = 65_536;
 
-/** Bytes of a JSON string that stand for themselves: 0. Escaped: 1. Beyond ASCII: 2. */
+/** Classifies each byte of a string: 0 is copied as is, 1 needs an escape, 2 is not ASCII. */
 const KIND = new Uint8Array(256).fill(1, 0, 32).fill(2, 128);
 for (const character of '"\\<>&') KIND[character.charCodeAt(0)] = 1;
 
@@ -17,11 +17,11 @@ const SHORT_ESCAPE = new Uint8Array(128);
 for (const [character, letter] of ['""', '\\\\', '\bb', '\ff', '\nn', '\rr', '\tt'])
   SHORT_ESCAPE[(character ?? '').charCodeAt(0)] = (letter ?? '').charCodeAt(0);
 
-/** The longest escape, `\u003c`, of one byte. */
+/** The length of the longest escape for one byte, such as `\u003c`. */
 const ESCAPE_BYTES = 6;
 const HEX = encodeText('0123456789abcdef');
 const BASE64 = encodeText('ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/');
-/** Codes of the characters that JSON is made of, for `JsonBytes.mark`. */
+/** Character codes of JSON punctuation, for `JsonBytes.mark`. */
 export const MARK = {
   quote: 0x22,
   comma: 0x2c,
@@ -35,7 +35,7 @@ const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const ZERO = 0x30;
 
-/** In place of a slab that somebody writes to: the next buffer begins one of its own. */
+/** Replaces the shared slab while a writer uses it, so that other writers allocate their own. */
 const TAKEN = new Uint8Array(0);
 
 /** The memory that small results share, and how much of it is used. */
@@ -56,17 +56,17 @@ export class JsonBytes {
     slabUsed = 0;
   }
 
-  /** Bytes so far. */
+  /** The number of bytes written. */
   get length(): number {
     return this.#end - this.#start;
   }
 
-  /** Forgets all but the first `length` bytes. */
+  /** Truncates the output to `length` bytes. */
   cut(length: number): void {
     this.#end = this.#start + length;
   }
 
-  /** The bytes. Nothing may be appended any more. */
+  /** Returns the output. Nothing may be appended afterwards. */
   finish(): Uint8Array {
     const bytes = this.#bytes.subarray(this.#start, this.#end);
     if (this.#bytes.length === SLAB_BYTES) {
@@ -76,19 +76,19 @@ export class JsonBytes {
     return bytes;
   }
 
-  /** Bytes that are JSON already. */
+  /** Appends bytes that are already encoded as JSON. */
   raw(from: Uint8Array): void {
     this.#room(from.length);
     this.#copy(from, 0, from.length);
   }
 
-  /** One ASCII character, by its code. */
+  /** Appends the ASCII character with this code. */
   mark(code: number): void {
     this.#room(1);
     this.#bytes[this.#end++] = code;
   }
 
-  /** JSON of ASCII characters only. */
+  /** Appends JSON text that contains only ASCII characters. */
   ascii(text: string): void {
     const { length } = text;
     this.#room(length);
@@ -98,9 +98,9 @@ export class JsonBytes {
     this.#end = end + length;
   }
 
-  /** A safe integer. */
+  /** Appends a safe integer. */
   integer(value: number): void {
-    // Digit by digit where all arithmetic is that of 32-bit integers.
+    // The fast loop below handles only non-negative 32-bit integers.
     if (value !== (value | 0) || value < 0) {
       this.ascii(String(value));
       return;
@@ -119,20 +119,20 @@ export class JsonBytes {
   }
 
   /**
-   * A finite REAL. Go and JavaScript agree on the shortest digits and on where exponents begin
-   * (below 1e-6, from 1e21); they differ on negative zero.
+   * Appends a finite REAL. Go and JavaScript agree on the shortest digits and on where exponents
+   * begin (below 1e-6, from 1e21); they differ on negative zero.
    */
   real(value: number): void {
     this.ascii(value === 0 && Object.is(value, -0) ? '-0' : String(value));
   }
 
-  /** A string. */
+  /** Appends a quoted and escaped string. */
   string(text: string): void {
     const bytes = encodeText(text);
     this.text(bytes, 0, bytes.length);
   }
 
-  /** A string from `length` bytes of UTF-8; each byte that is none becomes an escaped U+FFFD. */
+  /** Appends `length` bytes of UTF-8 as a string. Each invalid byte becomes an escaped U+FFFD. */
   text(from: Uint8Array, start: number, length: number): void {
     const last = start + length;
     this.#room(length + 2);
@@ -154,7 +154,7 @@ export class JsonBytes {
     this.#bytes[this.#end++] = QUOTE;
   }
 
-  /** Bytes as an array of integers. */
+  /** Appends bytes as an array of integers. */
   byteArray(from: Uint8Array, start: number, length: number): void {
     this.mark(MARK.openArray);
     for (let at = 0; at < length; at++) {
@@ -164,7 +164,7 @@ export class JsonBytes {
     this.mark(MARK.closeArray);
   }
 
-  /** Bytes as base64 with padding, in quotes. */
+  /** Appends bytes as a quoted base64 string with padding. */
   base64(from: Uint8Array, start: number, length: number): void {
     this.#room(Math.ceil(length / 3) * 4 + 2);
     const bytes = this.#bytes;
@@ -195,7 +195,7 @@ export class JsonBytes {
     this.#end = end + length;
   }
 
-  /** Appends what must be escaped or is not ASCII; returns how many bytes it stands for. */
+  /** Appends one escaped or non-ASCII character. Returns the number of input bytes consumed. */
   #special(from: Uint8Array, at: number, last: number): number {
     const byte = from[at] ?? 0;
     if (KIND[byte] === 1) {
@@ -235,7 +235,7 @@ export class JsonBytes {
   #grow(more: number): void {
     const { length } = this;
     const needed = length + more;
-    // A small result that stood at the end of a slab begins the next one.
+    // A small result that overflows its slab moves to the start of a new slab.
     const capacity = needed <= SLAB_BYTES / 2 ? SLAB_BYTES : Math.max(needed, length * 2);
     const grown = new Uint8Array(capacity);
     grown.set(this.#bytes.subarray(this.#start, this.#end));
@@ -251,7 +251,7 @@ function digitsOf(value: number): number {
   return digits;
 }
 
-/** Bytes of the UTF-8 sequence at `at`, 0 when it is malformed; see RFC 3629, section 4. */
+/** Length of the UTF-8 sequence at `at`, 0 when it is malformed; see RFC 3629, section 4. */
 function sequenceLength(from: Uint8Array, at: number, last: number): number {
   const lead = from[at] ?? 0;
   const size = lead < 0xc2 ? 0 : lead < 0xe0 ? 2 : lead < 0xf0 ? 3 : lead < 0xf5 ? 4 : 0;

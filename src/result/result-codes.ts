@@ -1,4 +1,4 @@
-/** A line for each result code from 1 on: its name, and those of its extended codes from 1 on. */
+/** One line per result code, starting at 1: its name, then the names of its extended codes. */
 const NAMES = `
 ERROR MISSING_COLLSEQ RETRY SNAPSHOT
 INTERNAL
@@ -32,13 +32,13 @@ NOTADB`
 
 /** The names of an extended result code of SQLite; see https://www.sqlite.org/rescode.html. */
 export interface CodeNames {
-  /** `SQLITE_CONSTRAINT`. */
+  /** For example `SQLITE_CONSTRAINT`. */
   readonly primary: string;
-  /** `SQLITE_CONSTRAINT_UNIQUE`; that of the primary code where there is nothing more to say. */
+  /** For example `SQLITE_CONSTRAINT_UNIQUE`. Equals `primary` if there is no extended name. */
   readonly extended: string;
 }
 
-/** What SQLite calls the error `code`. */
+/** Returns SQLite's names for the result code `code`. */
 export function namesOfCode(code: number): CodeNames {
   const [name = 'ERROR', ...details] = NAMES[code & 0xff] ?? [];
   const primary = `SQLITE_${name}`;

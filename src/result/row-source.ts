@@ -1,24 +1,24 @@
 /**
- * A statement that stands on a row, as writers of results see it. Texts and blobs are not copied:
- * they are read where the engine holds them.
+ * The interface through which result writers read a statement's current row. Texts and blobs are
+ * read directly from the engine's memory, without a copy.
  */
 
-/** SQLite's own numbers for what a value is. */
+/** SQLite's codes for the types of values. */
 export const TYPE = { integer: 1, real: 2, text: 3, blob: 4, null: 5 } as const;
 
-/** The current row, column by column from 0. */
+/** The current row. Columns are numbered from 0. */
 export interface RowSource {
   readonly columnCount: number;
-  /** One of `TYPE`. Ask it before the value: reading converts. */
+  /** Returns a `TYPE` code. Call it first, because reading a value may convert its type. */
   typeOf(column: number): number;
-  /** An INTEGER, exact up to 2^53; beyond that ask `integerText`. */
+  /** Reads an INTEGER, exact up to 2^53. Use `integerText` for larger values. */
   integer(column: number): number;
-  /** An INTEGER in full, as decimal digits. */
+  /** Reads an INTEGER exactly, as decimal digits. */
   integerText(column: number): string;
   real(column: number): number;
   /**
-   * Finds a TEXT (UTF-8) or BLOB: it is `length` bytes of `bytes` from `start` on. Valid until the
-   * next call of anything else.
+   * Sets `bytes`, `start` and `length` to the location of a TEXT (UTF-8) or BLOB. They are valid
+   * until the next method call.
    */
   locate(column: number): void;
   readonly bytes: Uint8Array;

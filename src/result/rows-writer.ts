@@ -4,27 +4,27 @@ import type { RowSource } from './row-source.ts';
 import { RqliteWriter } from './rqlite-writer.ts';
 import { TypedWriter } from './typed-writer.ts';
 
-/** A column of a result. Writers cache by the identity of the array that columns stand in. */
+/** A column of a result. Writers use the identity of the column array as a cache key. */
 export interface ResultColumn {
   readonly name: string;
-  /** As declared, in its own case; null for an expression. */
+  /** The declared type, in its original letter case; null for an expression. */
   readonly type: string | null;
-  /** Where it comes from; null for an expression. */
+  /** The source table; null for an expression. */
   readonly table: string | null;
 }
 
-/** What a statement did besides giving rows. */
+/** The changes made by a statement, and its duration. */
 export interface ChangesResult {
-  /** It changed rows itself; otherwise both numbers are those of an earlier statement. */
+  /** Whether the statement changed rows. If not, the next two fields are from an earlier one. */
   readonly changed: boolean;
   readonly lastInsertId: bigint;
   readonly rowsAffected: number;
   readonly seconds: number;
 }
 
-/** What is known of a statement that is prepared only. */
+/** Describes a statement that was prepared but not executed. */
 export interface Description {
-  /** With their prefix, as `:id`; null for `?`. */
+  /** Parameter names with their prefix, such as `:id`; null for `?`. */
   readonly parameters: readonly (string | null)[];
   readonly columns: readonly ResultColumn[];
   readonly isExplain: boolean;
@@ -34,7 +34,7 @@ export interface Description {
 /** Why a statement failed. */
 export interface StatementFailure {
   readonly message: string;
-  /** SQLite's extended result code; null when it was not SQLite that ended the statement. */
+  /** SQLite's extended result code; null if the error did not come from SQLite. */
   readonly code: number | null;
 }
 
@@ -51,36 +51,36 @@ export interface StatementFailure {
  * ```
  */
 export interface RowsWriter {
-  /** Bytes so far. */
+  /** The number of bytes written. */
   readonly length: number;
-  /** A result without rows. */
+  /** Writes a result without rows. */
   changes(result: ChangesResult): void;
-  /** Begins a result with rows; `close` ends it. Without columns there may be no rows. */
+  /** Starts a result with rows; `close` ends it. A result without columns must have no rows. */
   open(columns: readonly ResultColumn[]): void;
-  /** Appends the row that `source` stands on. */
+  /** Appends the current row of `source`. */
   row(source: RowSource): void;
   close(result: ChangesResult): void;
-  /** The result of a statement that is not executed. */
+  /** Writes the description of a statement that was only prepared. */
   describe(description: Description): void;
-  /** `fromRead`: the statement was one that only reads; some formats show it. */
+  /** Writes an error. `fromRead` is true for a read-only statement, which affects some formats. */
   error(failure: StatementFailure, fromRead: boolean): void;
-  /** The condition of the statement did not hold: it was not executed. */
+  /** Records that a statement was skipped because its condition was false. */
   skipped(): void;
-  /** Forgets all but the first `length` bytes, and the result that is open. */
+  /** Truncates the output to `length` bytes and discards any open result. */
   rewind(length: number): void;
-  /** Begins with what another writer of the same format finished; nothing may be written yet. */
+  /** Continues the output of another writer of the same format. This writer must be empty. */
   resume(results: Uint8Array): void;
   /**
-   * The bytes; `replyFailure` tells whether they are an error of the whole reply instead. Small
-   * ones share memory with other results: copy them before they are posted to another thread.
+   * Returns the output; use `replyFailure` to check whether the whole reply failed. Small outputs
+   * share memory with other results, so copy them before posting them to another thread.
    */
   finish(): Uint8Array;
 }
 
-/** Takes the rows so far, to be sent on before the result is complete. */
+/** A callback that sends the rows written so far, before the result is complete. */
 export type SendPiece = (piece: Uint8Array) => void;
 
-/** The writer for a format. A format that has pieces gives them to `send` as they are written. */
+/** Creates the writer for a format. A streaming format passes pieces of its output to `send`. */
 export function createRowsWriter(format: ResultFormat, send: SendPiece | null = null): RowsWriter {
   switch (format.protocol) {
     case 'rqlite':

@@ -1,20 +1,20 @@
 import { encodeText } from '../base/bytes.ts';
 import type { ResultColumn } from './rows-writer.ts';
 
-/** How values of a column are shown beyond their own type. */
+/** The conversion that a column's declared type applies to its values. */
 export type ColumnKind = 'plain' | 'boolean' | 'time' | 'text';
 
-/** A member of a row that is an object. */
+/** A key of a row that is encoded as a JSON object. */
 export interface Key {
   readonly column: number;
-  /** `"name":`. */
+  /** The encoded key: `"name":`. */
   readonly json: Uint8Array;
 }
 
 const shapes = new WeakMap<readonly ResultColumn[], Shape>();
 const qualifiedShapes = new WeakMap<readonly ResultColumn[], Shape>();
 
-/** The shape of `columns`, the same for the same array; names with that of the table if asked. */
+/** Returns the cached shape of `columns`. `isQualified` prefixes each name with its table. */
 export function shapeOf(columns: readonly ResultColumn[], isQualified: boolean): Shape {
   const known = isQualified ? qualifiedShapes : shapes;
   let shape = known.get(columns);
@@ -29,12 +29,12 @@ function qualified({ name, type, table }: ResultColumn): ResultColumn {
   return { name: table === null ? name : `${table}.${name}`, type, table };
 }
 
-/** What is known of a column list before any row, made once per prepared statement. */
+/** Pre-encoded column metadata, computed once per prepared statement. */
 export class Shape {
   readonly kinds: readonly ColumnKind[];
-  /** `"columns":[…],"types":[`. */
+  /** The encoded start of a result: `"columns":[…],"types":[`. */
   readonly head: Uint8Array;
-  /** Declared types folded, as JSON; null where the first row must tell. */
+  /** The declared types in lower case, as JSON; null if the type comes from the first row. */
   readonly types: readonly (Uint8Array | null)[];
   readonly #columns: readonly ResultColumn[];
   #keys: readonly Key[] | null = null;
@@ -48,7 +48,7 @@ export class Shape {
     this.#columns = columns;
   }
 
-  /** For rows that are objects, in the order of names; the last column of a name counts. */
+  /** The keys for rows encoded as objects, sorted by name. For duplicate names the last wins. */
   get keys(): readonly Key[] {
     if (this.#keys !== null) return this.#keys;
     const places = new Map(this.#columns.map(({ name }, column) => [name, column]));
@@ -61,7 +61,7 @@ export class Shape {
   }
 }
 
-/** By the type's exact text, as go-sqlite3 and rqlite compare it. */
+/** Classifies a declared type by its exact text, as go-sqlite3 and rqlite do. */
 function kindOf(type: string): ColumnKind {
   if (type === 'boolean') return 'boolean';
   if (type === 'date' || type === 'datetime' || type === 'timestamp') return 'time';
@@ -72,7 +72,7 @@ function kindOf(type: string): ColumnKind {
   return isText ? 'text' : 'plain';
 }
 
-/** `text` as `JsonBytes.string` gives it. */
+/** Encodes `text` in the same way as `JsonBytes.string`. */
 function jsonText(text: string): string {
   return JSON.stringify(text).replaceAll(
     /[<>&\u2028\u2029]/g,

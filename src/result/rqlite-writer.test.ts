@@ -10,7 +10,7 @@ import { type ResultValue, ValueRow } from './value-row.ts';
 
 const NO_CHANGES = { changed: false, lastInsertId: 0n, rowsAffected: 0, seconds: 0 };
 
-/** What a writer makes of `write`. */
+/** Calls `write` with a new writer and returns the output. */
 function written(format: Partial<ResultFormat>, write: (writer: RowsWriter) => void): string {
   const writer = createRowsWriter({ ...PLAIN_FORMAT, ...format });
   write(writer);
@@ -132,7 +132,7 @@ test('timings come last in each result', () => {
   );
 });
 
-test('types are those of the declaration, else of the first row', () => {
+test('types come from the declaration, or else from the first row', () => {
   const columns = [
     ['count(*)', null],
     ['a', null],
@@ -274,7 +274,7 @@ test('BOOLEAN, DATE, DATETIME and TIMESTAMP columns are converted', () => {
     assert.ok(rows(columns, [row]).includes(`"values":[${text}]`), rows(columns, [row]));
 });
 
-test('times of integers are those of the calendar', () => {
+test('integer timestamps convert to the correct dates', () => {
   fc.assert(
     fc.property(fc.integer({ min: -62167219200, max: 253402300799 }), (seconds) => {
       const want = new Date(seconds * 1000).toISOString().replace('.000Z', 'Z');
@@ -283,7 +283,7 @@ test('times of integers are those of the calendar', () => {
   );
 });
 
-test('rewind() forgets results, the one that is open too, and a failure among them', () => {
+test('rewind() discards results, including an open result and a failure', () => {
   const columns: ResultColumn[] = [{ name: 'a', type: null, table: null }];
   for (const associative of [false, true]) {
     const text = written({ associative }, (writer) => {
@@ -301,7 +301,7 @@ test('rewind() forgets results, the one that is open too, and a failure among th
   }
 });
 
-test('resume() goes on where another writer ended, after a failure too', () => {
+test('resume() continues the output of another writer, even after a failure', () => {
   const begin = (value: number): Uint8Array => {
     const writer = createRowsWriter(PLAIN_FORMAT);
     writer.open([{ name: 'a', type: 'REAL', table: null }]);
@@ -352,7 +352,7 @@ test('each byte that is not UTF-8 gives U+FFFD, escaped as Go does', () => {
   );
 });
 
-/** As Go decodes: what does not begin a character is skipped byte by byte. */
+/** Decodes UTF-8 as Go does: invalid input is consumed one byte at a time. */
 function decodeByByte(bytes: Uint8Array): string {
   const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
   const decode = (from: number, size: number): string | null => {
@@ -371,7 +371,7 @@ function decodeByByte(bytes: Uint8Array): string {
   return text;
 }
 
-test('a format survives its number', () => {
+test('a format round-trips through its number', () => {
   for (const timings of [false, true])
     for (const associative of [false, true])
       for (const errorCodes of [false, true]) {

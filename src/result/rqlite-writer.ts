@@ -1,6 +1,6 @@
 /**
- * Results as rqlite's HTTP API gives them (its command encoding in JSON):
- * key order, omitted zeros, number and text forms, types.
+ * Encodes results exactly as rqlite's HTTP API does: the same key order, omitted zero values,
+ * number and text formats, and types.
  */
 
 import { assert } from '../base/assert.ts';
@@ -20,11 +20,11 @@ import type {
 import { type ColumnKind, type Shape, shapeOf } from './rqlite-shape.ts';
 import { timeOfInteger, timeOfText } from './time.ts';
 
-/** Go's encoder gives up on infinities, and with it the whole reply. */
+/** Go's JSON encoder rejects infinity with this error, which fails the whole reply. */
 const INFINITY =
   'json: error calling MarshalJSON for type *http.DBResults: json: unsupported value: ';
 
-/** What a column without a declared type is, by SQLite's number for the first row's value. */
+/** Type names for columns without a declared type, indexed by SQLite's type code. */
 const TYPE_NAMES: readonly Uint8Array[] = ['', '"integer"', '"real"', '"text"', '"blob"', '""'].map(
   encodeText,
 );
@@ -33,9 +33,9 @@ const TYPE_NAMES: readonly Uint8Array[] = ['', '"integer"', '"real"', '"text"', 
 export class RqliteWriter implements RowsWriter {
   readonly #format: ResultFormat;
   readonly #json = new JsonBytes();
-  /** Why the whole reply fails, and the length of the results before. */
+  /** An error that fails the whole reply, and the output length at which it occurred. */
   #failure: { readonly message: string; readonly length: number } | null = null;
-  /** The result that is open: its columns, where its members begin, and its rows so far. */
+  /** The open result: its columns, the offset of its first JSON member, and its row count. */
   #open: Shape | null = null;
   #members = 0;
   #rows = 0;
@@ -108,7 +108,7 @@ export class RqliteWriter implements RowsWriter {
     this.#json.raw(encodeText(JSON.stringify(description)));
   }
 
-  /** Likewise. */
+  /** Not a part of rqlite's API. */
   skipped(): void {
     this.#separate();
     this.#json.ascii('null');
@@ -124,7 +124,7 @@ export class RqliteWriter implements RowsWriter {
     assert(this.length === 0, () => `Cannot resume: there are ${this.length} bytes already`);
     const message = replyFailure(results);
     if (message === null) this.#json.raw(results);
-    // Never taken back: it came with results that stay.
+    // A length of -1 prevents `rewind` from clearing this earlier failure.
     else this.#failure = { message, length: -1 };
   }
 
@@ -135,7 +135,7 @@ export class RqliteWriter implements RowsWriter {
   }
 
   #separate(): void {
-    assert(this.#open === null, () => 'Cannot begin a result: the one before is still open');
+    assert(this.#open === null, () => 'Cannot begin a result: the previous one is still open');
     if (this.#json.length > 0) this.#json.mark(MARK.comma);
   }
 
@@ -156,7 +156,7 @@ export class RqliteWriter implements RowsWriter {
     this.#json.real(seconds);
   }
 
-  /** All that comes before the rows; `first` tells types that were not declared. */
+  /** Writes the JSON before the rows. Undeclared types are taken from the row `first`. */
   #head(shape: Shape, first: RowSource | null): void {
     const json = this.#json;
     if (!this.#format.associative) {
@@ -195,7 +195,7 @@ export class RqliteWriter implements RowsWriter {
     });
   }
 
-  /** An object with a member per column. */
+  /** Writes an object with one member per column. */
   #keyed({ keys }: Shape, write: (column: number) => void): void {
     const json = this.#json;
     json.mark(MARK.openObject);
@@ -262,7 +262,7 @@ export class RqliteWriter implements RowsWriter {
   }
 }
 
-/** What an undeclared type is shown as, given the first row; NULL tells nothing. */
+/** Infers a column's type name from the first row. The name is empty for NULL or no row. */
 function typeOfValue(first: RowSource | null, column: number): Uint8Array {
   return TYPE_NAMES[first === null ? TYPE.null : first.typeOf(column)] ?? NO_BYTES;
 }

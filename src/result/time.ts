@@ -3,7 +3,7 @@
  * or TIMESTAMP into a Go time (sqlite3.go, `nextSyncLocked`), and rqlite prints that as RFC 3339.
  */
 
-/** What go-sqlite3 makes of a text that it cannot read as a time. */
+/** The value that go-sqlite3 returns for text that it cannot parse as a time. */
 const ZERO_TIME = '0001-01-01T00:00:00Z';
 
 /** go-sqlite3's `SQLiteTimestampFormats` as one expression; Go takes any fraction after seconds. */
@@ -12,13 +12,13 @@ const TIMESTAMP =
 
 const DAYS = [31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
 const SECONDS_PER_DAY = 86_400;
-/** From here an integer is milliseconds (go-sqlite3). */
+/** go-sqlite3 treats integers above this value as milliseconds instead of seconds. */
 const MILLISECONDS_FROM = 1_000_000_000_000;
-/** Years 0000 to 9999, in seconds since 1970: what RFC 3339 can say. */
+/** The range of RFC 3339 (years 0000 to 9999), in seconds since 1970. */
 const SECONDS_MIN = -62_167_219_200;
 const SECONDS_MAX = 253_402_300_799;
 
-/** The time that a stored text means, or the zero time when it means none. */
+/** Converts stored text to an RFC 3339 time. Returns `ZERO_TIME` if it cannot be parsed. */
 export function timeOfText(text: string): string {
   const match = TIMESTAMP.exec(text.endsWith('Z') ? text.slice(0, -1) : text);
   if (match === null) return ZERO_TIME;
@@ -37,8 +37,8 @@ export function timeOfText(text: string): string {
 }
 
 /**
- * The time that a stored integer means, or null when RFC 3339 cannot say it. Beyond 2^53 it cannot,
- * so that `value` need not be exact there.
+ * Converts a stored integer to an RFC 3339 time; null if it is out of range. All values beyond 2^53
+ * are out of range, so their rounding does not matter.
  */
 export function timeOfInteger(value: number): string | null {
   const isMilliseconds = value > MILLISECONDS_FROM || value < -MILLISECONDS_FROM;
@@ -55,7 +55,9 @@ function isDay(year: number, month: number, day: number): boolean {
   return day >= 1 && day <= days;
 }
 
-/** Days to a date of the proleptic Gregorian calendar (Hinnant, chrono-compatible algorithms). */
+/**
+ * Formats Unix seconds in the proleptic Gregorian calendar (Hinnant, chrono-compatible algorithms).
+ */
 function calendar(seconds: number): string {
   const days = Math.floor(seconds / SECONDS_PER_DAY);
   const rest = seconds - days * SECONDS_PER_DAY;

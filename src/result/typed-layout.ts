@@ -1,13 +1,13 @@
 /**
- * Results for programs of ours, as values with their types. One after the other, for each
+ * The binary result format of quorlite, which preserves types. It has one result for each
  * statement:
  *
  *     u8     KIND
  *     error:
- *       u32    SQLite's extended result code; 0: it was not SQLite that ended the statement
+ *       u32    SQLite's extended result code; 0 if the error did not come from SQLite
  *       text   message
  *     rows:
- *       text   name and declared type of each column, which may be empty; behind each a NUL, which
+ *       text   name and declared type of each column, which may be empty; each ends in NUL, which
  *              none contains
  *       for each row: u8 MARK.row, and for each column u8 TAG, value
  *       u8     MARK.end
@@ -18,18 +18,18 @@
  * A single result may come in pieces, cut between two rows. When the statement fails then, its
  * error follows the rows.
  *
- * A text or blob is a varint of its length in bytes, and the bytes. It travels between nodes, so a
+ * A text or blob is a varint of its length in bytes, and the bytes. Nodes exchange results, so a
  * change needs another protocol in format.ts.
  */
 
-/** What came of a statement. */
+/** The kinds of statement results. */
 export const KIND = { changes: 1, rows: 2, error: 3 } as const;
 
-/** What follows in a list of rows; none is `KIND.error`. */
+/** Marks the next row or the end of the rows. Both values differ from `KIND.error`. */
 export const MARK = { end: 0, row: 1 } as const;
 
-/** The type of a value. An INTEGER is `small` (base/bytes.ts) where it can be, else an i64. */
+/** The type tag of a value. An INTEGER is `small` (base/bytes.ts) if it fits, otherwise an i64. */
 export const TAG = { null: 0, small: 1, int64: 2, real: 3, text: 4, blob: 5 } as const;
 
-/** Ends the name of a column, and its type. */
+/** The terminator of each column name and declared type. */
 export const NAME_END = '\0';

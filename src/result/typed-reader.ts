@@ -4,46 +4,46 @@ import { knownTextOf, textOf } from '../base/text.ts';
 import { namesOfCode } from './result-codes.ts';
 import { KIND, MARK, NAME_END, TAG } from './typed-layout.ts';
 
-/** A value as JavaScript has it. */
+/** A SQLite value in JavaScript. */
 export type TypedValue = null | number | bigint | string | Uint8Array;
 
 interface Changes {
-  /** 0 when it changed nothing. */
+  /** 0 if the statement changed nothing. */
   readonly rowsAffected: number;
   readonly lastInsertRowid: number | bigint;
 }
 
 interface Columns {
-  /** Empty when the statement was none that gives rows. */
+  /** The column names; empty for a statement that does not return rows. */
   readonly columns: readonly string[];
-  /** As declared, for each column; empty for an expression. */
+  /** The declared type of each column; empty for an expression. */
   readonly types: readonly string[];
 }
 
-/** What came of a statement. */
+/** The outcome of a statement. */
 export type TypedResult =
   | (Columns &
       Changes & {
         readonly kind: 'done';
-        /** Row after row, a value for each column. */
+        /** The values of all rows, flattened in row order. */
         readonly values: readonly TypedValue[];
       })
-  /** With SQLite's name of the error; null: it was not SQLite that ended the statement. */
+  /** `code` is SQLite's name for the error; null if the error did not come from SQLite. */
   | { readonly kind: 'error'; readonly message: string; readonly code: string | null };
 
 const NO_COLUMNS: Columns = { columns: [], types: [] };
 const NO_VALUES: readonly TypedValue[] = [];
 const NO_CHANGES: Changes = { rowsAffected: 0, lastInsertRowid: 0 };
 
-/** Lists of columns come again and again: the same array each time, as long as there are few. */
+/** Maximum size of the cache of decoded column lists. */
 const KNOWN_MAX = 1000;
 const known = new Map<string, Columns>();
 
 /**
- * The results that a `TypedWriter` wrote. INTEGERs are numbers where that is exact, else bigints;
- * with `bigints` they all are.
+ * Decodes the output of a `TypedWriter`. INTEGERs are numbers if that is exact, otherwise bigints.
+ * With `bigints` they are always bigints.
  *
- * @throws {QuorliteError} `wrong-version` when `bytes` are something else
+ * @throws {QuorliteError} `wrong-version` if `bytes` are malformed
  */
 export function readTyped(bytes: Uint8Array, bigints: boolean): TypedResult[] {
   const reader = new ByteReader(bytes);
@@ -53,7 +53,7 @@ export function readTyped(bytes: Uint8Array, bigints: boolean): TypedResult[] {
   return results;
 }
 
-/** Reads one result that comes in pieces, each of which is a result with the next rows. */
+/** Decodes a streamed result. Each piece yields a result that holds the next rows. */
 export class PieceReader {
   readonly #bigints: boolean;
   #columns: Columns | null = null;
@@ -62,7 +62,7 @@ export class PieceReader {
     this.#bigints = bigints;
   }
 
-  /** @throws {QuorliteError} `wrong-version` when `piece` does not follow the one before */
+  /** @throws {QuorliteError} `wrong-version` if `piece` is not a valid continuation */
   read(piece: Uint8Array): TypedResult {
     const reader = new ByteReader(piece);
     const result = this.#read(reader);
@@ -132,7 +132,7 @@ function columnsOf(text: string): Columns {
   return columns;
 }
 
-/** Adds `width` values for each row; gives the mark behind the last one, `row` when none is. */
+/** Reads rows into `values`. Returns the mark after them, or `MARK.row` if the input ends first. */
 function readRows(
   reader: ByteReader,
   width: number,

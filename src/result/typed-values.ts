@@ -2,7 +2,7 @@ import { type ByteWriter, SMALL_END } from '../base/bytes.ts';
 import { type RowSource, TYPE } from './row-source.ts';
 import { TAG } from './typed-layout.ts';
 
-/** Writes the row that `source` stands on, a value for each column. */
+/** Writes every value of the current row of `source`. */
 export function writeValues(bytes: ByteWriter, source: RowSource): void {
   const { columnCount } = source;
   for (let at = 0; at < columnCount; at++) writeValue(bytes, source, at);

@@ -12,27 +12,27 @@ import type {
 import { KIND, MARK, NAME_END } from './typed-layout.ts';
 import { writeInteger, writeValues } from './typed-values.ts';
 
-/** Memory to write in is kept for the next writer, unless it grew beyond this. */
+/** The write buffer is reused by the next writer unless it has grown beyond this size. */
 const KEPT_BYTES_MAX = 1_048_576;
 
-/** A piece is sent when it has so many bytes: some thousand rows. */
+/** A piece is sent when it reaches this size, typically a few thousand rows. */
 const PIECE_BYTES = 131_072;
 
-/** Of what was not executed. */
+/** The result of a statement that was not executed. */
 const NOTHING: ChangesResult = { changed: false, lastInsertId: 0n, rowsAffected: 0, seconds: 0 };
 
-/** Null while somebody writes to it. */
+/** The reusable buffer; null while a writer is using it. */
 let kept: ByteWriter | null = null;
 
 const names = new WeakMap<readonly ResultColumn[], Uint8Array>();
 
-/** Writes what typed-layout.ts describes. */
+/** Encodes results as described in typed-layout.ts. */
 export class TypedWriter implements RowsWriter {
   readonly #bytes: ByteWriter = kept ?? new ByteWriter(4096);
 
   readonly #send: SendPiece | null;
 
-  /** `send` gets one result in pieces, which end between two rows. */
+  /** If given, `send` receives a single result in pieces, split at row boundaries. */
   constructor(send: SendPiece | null) {
     this.#send = send;
     kept = null;
@@ -65,7 +65,7 @@ export class TypedWriter implements RowsWriter {
     this.#end(result);
   }
 
-  /** Its columns, and no rows. */
+  /** Writes the statement's columns as a result without rows. */
   describe({ columns }: Description): void {
     this.open(columns);
     this.close(NOTHING);
@@ -102,7 +102,7 @@ export class TypedWriter implements RowsWriter {
   }
 }
 
-/** The names and types of `columns`, the same bytes for the same array. */
+/** Encodes the names and types of `columns`, cached per array. */
 function namesOf(columns: readonly ResultColumn[]): Uint8Array {
   let bytes = names.get(columns);
   if (bytes === undefined) {

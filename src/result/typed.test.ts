@@ -29,7 +29,7 @@ function done(columns: string[], values: TypedValue[]): TypedResult {
 
 const INTEGERS = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
 
-test('readTyped() gives back what a writer was given, with every type', () => {
+test('readTyped() round-trips values of every type', () => {
   const value = fc.oneof(
     fc.constant(null),
     INTEGERS,
@@ -48,7 +48,7 @@ test('readTyped() gives back what a writer was given, with every type', () => {
   );
 });
 
-test('readTyped() gives integers as numbers where they are exact', () => {
+test('readTyped() returns integers as numbers where they are exact', () => {
   const writer = makeWriter();
   writeRows(writer, ['n'], [[2n ** 53n - 1n], [2n ** 53n], [-5n]]);
   writer.changes({ ...CHANGES, lastInsertId: 7n });
@@ -79,7 +79,7 @@ test('readTyped() tells changes, errors, and results without columns apart', () 
   ]);
 });
 
-test('a typed writer can be rewound, and goes on with the results of another', () => {
+test('a typed writer can rewind, and can resume the output of another writer', () => {
   const one = makeWriter();
   one.changes(CHANGES);
   const { length } = one;
@@ -91,7 +91,7 @@ test('a typed writer can be rewound, and goes on with the results of another', (
   assert.deepEqual(readTyped(other.finish(), false), [done([], []), done(['b'], ['x'])]);
 });
 
-test('readTyped() refuses bytes that are cut or made up, and nothing else is thrown', () => {
+test('readTyped() throws only the expected error for truncated or random bytes', () => {
   const writer = makeWriter();
   writeRows(writer, ['a', 'b'], [[1n, 'text']]);
   const bytes = writer.finish();

@@ -1,7 +1,7 @@
 import { encodeText, NO_BYTES } from '../base/bytes.ts';
 import { type RowSource, TYPE } from './row-source.ts';
 
-/** A value as SQLite has it: numbers are REAL. */
+/** A SQLite value. A `number` is a REAL, and a `bigint` is an INTEGER. */
 export type ResultValue = null | bigint | number | string | Uint8Array;
 
 /** A row of JavaScript values. */
