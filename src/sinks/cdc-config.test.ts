@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { checkSinks, DEFAULT_SINK } from '../command/sink-settings.ts';
 import { readCdcConfig } from './cdc-config.ts';
 
-test("readCdcConfig() reads what rqlite's -cdc-config can be", (t) => {
+test("readCdcConfig() accepts every form of rqlite's -cdc-config", (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'quorlite-cdc-'));
   t.after(() => {
     rmSync(directory, { recursive: true });
@@ -50,7 +50,7 @@ test("readCdcConfig() reads what rqlite's -cdc-config can be", (t) => {
   assert.throws(() => read({ endpoint: 'http://a', x: 1 }), /x: there is no such field/);
 });
 
-test('checkSinks() says what is wrong', () => {
+test('checkSinks() explains invalid settings', () => {
   const wrong: readonly (readonly [unknown, RegExp])[] = [
     [[], /an object with a name/],
     [{ 'a b': null }, /"a b" is no name/],

@@ -4,9 +4,9 @@ import { type Environment, Fields } from '../base/fields.ts';
 import type { SinkSettings } from '../command/sink-settings.ts';
 
 /**
- * The sink that rqlite's `-cdc-config` asks for: a URL, `stdout`, or a file in its format.
+ * Converts rqlite's `-cdc-config` (a URL, `stdout` or a configuration file) to sink settings.
  *
- * @throws {QuorliteError} `configuration`, with the field and what to do
+ * @throws {QuorliteError} `configuration`; the message names the invalid field
  */
 export function readCdcConfig(given: string, environment: Environment): Partial<SinkSettings> {
   if (/^https?:\/\//.test(given)) return { ...USUAL, url: given };
@@ -36,13 +36,13 @@ export function readCdcConfig(given: string, environment: Environment): Partial<
     insecure: tls.flag('insecure_skip_verify'),
   };
   tls.finish();
-  // Nodes tell each other how far the sink is by themselves.
+  // Not needed: the sink's position is replicated automatically.
   fields.ignore('high_watermark_interval');
   fields.finish();
   return sink;
 }
 
-/** What rqlite does when nothing else is said. */
+/** The defaults of rqlite. */
 const USUAL = {
   envelope: 'rqlite',
   batchSize: 10,

@@ -14,46 +14,46 @@ import type { Database } from '../db/database.ts';
 import { type Encoded, ENVELOPES, type EntryChanges, type Source } from './envelopes.ts';
 import { openTarget, type Place, type Target } from './target.ts';
 
-/** How long to wait for a change before everything else is looked at. */
+/** Timeout for one wait for new changes, and for saving the position. */
 const WAIT_MS = 5000;
 
-/** How often the position is saved: what came since is sent again when this node dies. */
+/** How often the position is saved. After a crash, changes since the last save are sent again. */
 const SAVE_MS = 1000;
 
-/** A node that stops waits no longer for it. */
+/** Timeout for saving the position at shutdown. */
 const LAST_SAVE_MS = 1000;
 
-/** The same while nothing is sent. */
+/** How often the position is saved while there is nothing to send. */
 const SAVE_IDLE_MS = 60_000;
 
-/** Everything that is kept is to be sent. */
+/** The position from which the whole retained history is sent. */
 const ALL = { index: 1, count: 0 } as const;
 
-/** What is sent together; null: there was nothing that the sink wants. */
+/** Changes that are sent together. `encoded` is null if none matched the sink's filters. */
 interface Batch {
   readonly encoded: Encoded | null;
   readonly through: number;
 }
 
-/** What brings the changes of a database to a sink. */
+/** The options of a `Delivery`. */
 export interface DeliveryOptions {
   readonly changes: Database['changes'];
   readonly sink: SinkSettings;
   readonly source: Source;
   readonly place: Place;
-  /** Remembers how far the sink is, for the next leader. */
+  /** Saves the sink's position, so that the next leader can resume there. */
   readonly save: (position: string, timeoutMs: number) => Promise<void>;
 }
 
-/** How a delivery is doing, for people. */
+/** The progress of a delivery, as shown in `/status`. */
 export interface DeliveryStatus {
-  /** The entry of the log up to which the sink has everything. */
+  /** The sink has received all changes up to this log index. */
   readonly index: number;
   readonly sent: number;
-  /** Since the last success. */
+  /** The number of failures since the last success. */
   readonly failures: number;
   readonly error: string;
-  /** Batches that were given up, and places where changes were not kept any more. */
+  /** The number of dropped batches, plus gaps where changes expired before they were sent. */
   readonly lost: number;
 }
 
@@ -62,7 +62,7 @@ export class Delivery {
   readonly #options: DeliveryOptions;
   readonly #reader = new WaitingReader();
   readonly #wants: (change: Change) => boolean;
-  /** The sink has everything before the entry `index`, and the first `count` transactions of it. */
+  /** Delivery resumes after the first `count` transactions of log entry `index`. */
   #position: { readonly index: number; readonly count: number };
   #saved: string;
   #savedMs = -SAVE_IDLE_MS;
@@ -83,7 +83,7 @@ export class Delivery {
     return { index: this.#position.index - 1, ...this.#counts };
   }
 
-  /** Goes on until `signal` is aborted; never rejects. */
+  /** Delivers changes until `signal` is aborted. Never rejects. */
   async run(signal: AbortSignal): Promise<void> {
     const leave = (): void => {
       this.#reader.leave();
@@ -116,12 +116,12 @@ export class Delivery {
     await target?.close().catch(() => {});
   }
 
-  /** What comes next, at least one whole transaction; nothing when there was none for a while. */
+  /** Collects the next batch of whole transactions. The batch is empty if the wait times out. */
   async #collect(signal: AbortSignal): Promise<Batch> {
     const { changes, sink, source } = this.#options;
     const transactions = new TransactionReader(this.#position, this.#wants);
     const entries: EntryChanges[] = [];
-    /** Of a transaction whose end has not come yet. */
+    /** The parts read so far of an incomplete transaction. */
     let parts: ChangedTransaction[] = [];
     let until = Infinity;
     for (let after = this.#position.index - 1; ;) {
@@ -137,7 +137,7 @@ export class Delivery {
       after = through;
       if (until === Infinity) until = performance.now() + sink.batchDelayMs;
       const isFull = entries.length >= sink.batchSize || performance.now() >= until;
-      // The history has whole transactions only: the rest comes without a wait.
+      // The history holds only whole transactions, so the rest can be read without waiting.
       if (transactions.isInTransaction && records.length > 0) continue;
       if (entries.length > 0 && !isFull && !signal.aborted) continue;
       const encoded = entries.length === 0 ? null : ENVELOPES[sink.envelope](entries, source);
@@ -153,7 +153,7 @@ export class Delivery {
     await this.#save(encoded === null ? SAVE_IDLE_MS : SAVE_MS);
   }
 
-  /** The sink does not take a batch; whether that is given up. */
+  /** Pauses after a failed send. Returns true if that was the last attempt for the batch. */
   async #fails(error: unknown, signal: AbortSignal): Promise<boolean> {
     const isLast = this.#counts.failures + 1 === this.#options.sink.triesMax;
     await this.#pause(error, signal);
@@ -161,11 +161,11 @@ export class Delivery {
     return isLast;
   }
 
-  /** There are no changes to send. */
+  /** Handles a failure to read the changes. */
   async #onUnknown(error: unknown, signal: AbortSignal): Promise<void> {
     const isGone = error instanceof QuorliteError && error.code === 'not-kept';
     if (isGone && this.#position.index > ALL.index) {
-      // It goes on with everything that is kept.
+      // The position has expired. Continue with the oldest retained change.
       this.#counts.lost++;
       this.#position = ALL;
     } else await this.#pause(error, signal);

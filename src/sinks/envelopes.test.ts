@@ -102,7 +102,7 @@ test('Debezium gets a message for each row, with an id of its own', () => {
   });
 });
 
-test('others get transactions as GET /db/changes shows them, and where they are from', () => {
+test('the default envelope has the format of GET /db/changes, plus the source', () => {
   const encoded = ENVELOPES.quorlite(ENTRIES, SOURCE);
   const [first] = encoded?.messages ?? [];
   assert.equal(

@@ -4,11 +4,11 @@ import type { Change } from '../changes/reader.ts';
 import type { ChangedTransaction } from '../changes/transactions.ts';
 import type { Envelope, SinkSettings } from '../command/sink-settings.ts';
 
-/** What one entry of the log has changed, of what a sink wants. */
+/** The changes of one log entry that match a sink's filters. */
 export interface EntryChanges {
   readonly index: number;
   readonly timeMs: number;
-  /** Never none. Large ones are in parts. */
+  /** Never empty. Large transactions are split into parts. */
   readonly transactions: readonly ChangedTransaction[];
 }
 
@@ -19,30 +19,30 @@ export interface Source {
   readonly sink: Pick<SinkSettings, 'service' | 'rowidsOnly'>;
 }
 
-/** A message for receivers that take one after the other. */
+/** A message for sinks that receive individual messages instead of batches. */
 export interface Message {
-  /** The same each time that it is sent. */
+  /** Stays the same when the message is sent again. */
   readonly id: string;
-  /** Null: it is about several. */
+  /** The changed table; null if the message can cover several tables. */
   readonly table: string | null;
   readonly text: string;
 }
 
-/** A batch in both forms. */
+/** A batch, encoded both as individual messages and as one document. */
 export interface Encoded {
   readonly messages: readonly Message[];
-  /** All of it as one document. */
+  /** The whole batch as one JSON document. */
   readonly body: string;
 }
 
 type Row = Exclude<Change, { readonly kind: 'schema' }>;
 
-/** Encodes what comes together; null: there is nothing in it for this envelope. */
+/** The batch encoder of each envelope format. An encoder returns null if it has nothing to send. */
 export const ENVELOPES: Readonly<
   Record<Envelope, (entries: readonly EntryChanges[], source: Source) => Encoded | null>
 > = { quorlite, rqlite, debezium };
 
-/** The transactions as `GET /db/changes` gives them. */
+/** Encodes transactions in the format of `GET /db/changes`. */
 function quorlite(entries: readonly EntryChanges[], source: Source): Encoded {
   const { database, node, sink } = source;
   const about = JSON.stringify({ service: sink.service, node, database }).slice(1, -1);
@@ -58,7 +58,7 @@ function quorlite(entries: readonly EntryChanges[], source: Source): Encoded {
 
 const OPERATION = { insert: 'INSERT', update: 'UPDATE', delete: 'DELETE' } as const;
 
-/** As rqlite sends it: a message for each entry. */
+/** Encodes changes in rqlite's format, with one payload item per log entry. */
 function rqlite(entries: readonly EntryChanges[], { node, sink }: Source): Encoded | null {
   const payload = entries.flatMap(({ index, timeMs, transactions }) => {
     const events = rowsIn(transactions).map((change) => rqliteEvent(change, sink.rowidsOnly));
@@ -83,7 +83,7 @@ function rqliteEvent({ kind, table, before, after }: Row, rowidsOnly: boolean): 
 
 const DEBEZIUM = { insert: 'c', update: 'u', delete: 'd' } as const;
 
-/** As connectors of Debezium write it without a schema: a message for each row. */
+/** Encodes changes in Debezium's schemaless format, with one message per row. */
 function debezium(entries: readonly EntryChanges[], { database, sink }: Source): Encoded | null {
   const messages = entries.flatMap(({ index, timeMs, transactions }) =>
     rowsIn(transactions).map(({ kind, table, before, after }, at): Message => {

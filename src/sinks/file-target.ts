@@ -2,7 +2,7 @@ import { type FileHandle, mkdir, open, rename } from 'node:fs/promises';
 
 import type { Place, Target } from './target.ts';
 
-/** A file that is larger gets another name, and the oldest one goes. */
+/** The file is rotated at this size, and at most `FILES_MAX` files are kept. */
 const FILE_BYTES = 104_857_600;
 const FILES_MAX = 5;
 
@@ -25,12 +25,12 @@ export async function openFile(name: string, { directory }: Place): Promise<Targ
   };
 }
 
-/** `path` becomes `path.1`, and so on. */
+/** Renames `path` to `path.1`, `path.1` to `path.2`, and so on. */
 async function rotate(path: string): Promise<void> {
   for (let number = FILES_MAX - 1; number > 0; number--) {
     const from = number === 1 ? path : `${path}.${number - 1}`;
     await rename(from, `${path}.${number}`).catch((cause: unknown) => {
-      // There are not so many yet.
+      // Files with higher numbers may not exist yet.
       if (!(cause instanceof Error) || !('code' in cause) || cause.code !== 'ENOENT') throw cause;
     });
   }

@@ -6,10 +6,10 @@ import { finished } from 'node:stream/promises';
 import type { SinkSettings } from '../command/sink-settings.ts';
 import type { Target } from './target.ts';
 
-/** So much of an answer that refuses a batch is repeated. */
+/** How much of an error response is quoted in the error message. */
 const REASON_LENGTH_MAX = 200;
 
-/** Posts each batch to `url`; an answer from 200 to 299 accepts it. */
+/** Posts each batch to `url`. A 2xx response acknowledges the batch. */
 export function openHttp(url: string, sink: SinkSettings): Target {
   const isSecure = url.startsWith('https:');
   const read = (file: string): Buffer | undefined => (file === '' ? undefined : readFileSync(file));

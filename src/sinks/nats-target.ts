@@ -2,15 +2,15 @@ import { QuorliteError } from '../base/errors.ts';
 import type { Message } from './envelopes.ts';
 import type { Place, Target } from './target.ts';
 
-/** `nats://HOST:PORT/SUBJECT`; without one this. */
+/** The default subject, used if the URL `nats://HOST:PORT/SUBJECT` has none. */
 const SUBJECT = 'quorlite';
 
-/** What a part of a subject may not have. */
+/** Characters that are not allowed in a token of a NATS subject. */
 const SPECIAL = /[\s.*>]/g;
 
 /**
- * Publishes each message to a stream of NATS JetStream, which is made when there is none for the
- * subject. It forgets a message that comes again within two minutes.
+ * Publishes each message to NATS JetStream, creating a stream for the subject if necessary.
+ * JetStream discards duplicates that arrive within two minutes.
  */
 export async function openNats(given: string, { database }: Place): Promise<Target> {
   const { connect, jetstream, jetstreamManager } = await loadNats();
@@ -19,7 +19,7 @@ export async function openNats(given: string, { database }: Place): Promise<Targ
   const { username: user, password: pass } = url;
   const login =
     user === '' ? {} : { user: decodeURIComponent(user), pass: decodeURIComponent(pass) };
-  // Who asks tries again by itself.
+  // The caller retries, so automatic reconnection is not needed.
   const connection = await connect({ servers: url.host, reconnect: false, ...login });
   try {
     const manager = await jetstreamManager(connection);
@@ -35,7 +35,7 @@ export async function openNats(given: string, { database }: Place): Promise<Targ
     };
     return {
       async send({ messages }) {
-        // They arrive in the order in which they leave.
+        // Messages arrive in the order in which they are published.
         await Promise.all(messages.map(publish));
       },
       close: () => connection.close(),
@@ -46,12 +46,12 @@ export async function openNats(given: string, { database }: Place): Promise<Targ
   }
 }
 
-/** To a server. */
+/** A connection to a NATS server. */
 export interface Connection {
   close(): Promise<void>;
 }
 
-/** What is used of the two packages, whose own types do not pass our checks. */
+/** The parts of the NATS packages that we use. Their own declarations fail our type check. */
 export interface Nats {
   readonly connect: (options: Readonly<Record<string, unknown>>) => Promise<Connection>;
   readonly jetstream: (connection: Connection) => {
@@ -70,7 +70,7 @@ export interface Nats {
 
 const PACKAGES = ['@nats-io/transport-node', '@nats-io/jetstream'];
 
-/** Loaded when they are needed: most have no use for them. */
+/** Loads the optional NATS packages on demand. */
 export async function loadNats(): Promise<Nats> {
   try {
     const modules = await Promise.all(PACKAGES.map((name) => import(name) as Promise<object>));

@@ -7,25 +7,25 @@ import type { DatabaseInfo } from '../db/databases.ts';
 import type { RunningNode } from '../db/node.ts';
 import { Delivery, type DeliveryStatus } from './delivery.ts';
 
-/** How often it is looked which databases have sinks, and whether this node leads them. */
+/** How often to check which databases have sinks and whether this node leads them. */
 const LOOK_MS = 250;
 
-/** The same while there is no sink at all. */
+/** The check interval while no database has a sink. */
 const IDLE_LOOK_MS = 2000;
 
-/** To configure a sink, or to wake a database. */
+/** Timeout for configuring a sink or waking a database. */
 const STEP_MS = 5000;
 
-/** What sinks need of their node. */
+/** The options of `Sinks`. */
 export interface SinksOptions {
   /** The data directory. */
   readonly directory: string;
-  /** One of this node's configuration, for the database main; null: none. */
+  /** The sink for the main database from this node's configuration, or null. */
   readonly own: Partial<SinkSettings> | null;
   readonly logger: Logger;
 }
 
-/** The name of a sink that a node was given when it was started. */
+/** The name of the sink that comes from the node's startup configuration. */
 const OWN = 'cdc';
 
 interface Running {
@@ -35,7 +35,7 @@ interface Running {
   readonly ended: Promise<void>;
 }
 
-/** Brings the changes of the databases that this node leads to their sinks. */
+/** Delivers the changes of the databases that this node leads to their sinks. */
 export class Sinks {
   readonly #options: SinksOptions;
   readonly #running = new Map<string, Running>();
@@ -44,7 +44,7 @@ export class Sinks {
     this.#options = options;
   }
 
-  /** For `/status`, by database and name; null: this node has none to serve. */
+  /** The status of each delivery, by database and sink name; null if this node runs none. */
   get status(): Readonly<Record<string, DeliveryStatus>> | null {
     if (this.#running.size === 0) return null;
     return Object.fromEntries(
@@ -52,7 +52,7 @@ export class Sinks {
     );
   }
 
-  /** Goes on until `signal` is aborted. Resolves when everything has ended; never rejects. */
+  /** Runs until `signal` is aborted and all deliveries have stopped. Never rejects. */
   async run(node: RunningNode, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const wanted = await this.#look(node).catch((error: unknown) => {
@@ -69,7 +69,7 @@ export class Sinks {
     await Promise.all([...this.#running.values()].map(({ ended }) => ended));
   }
 
-  /** What this node has to do now, by database and name. */
+  /** Returns the sinks that this node should deliver to now, by database and sink name. */
   async #look(node: RunningNode): Promise<ReadonlyMap<string, readonly [DatabaseInfo, string]>> {
     const wanted = new Map<string, readonly [DatabaseInfo, string]>();
     for (const info of node.databases.known()) {
@@ -78,7 +78,7 @@ export class Sinks {
       if (names.length === 0 && !isOwn) continue;
       const database = await node.databases.find(info.name);
       const leader = database.leader();
-      // It sleeps, and may have changes that nobody has sent.
+      // Wake an idle database, because it may have undelivered changes.
       if (leader === null) await database.caughtUp(STEP_MS);
       if (leader?.id !== node.id) continue;
       if (isOwn) await this.#configure(node, OWN, this.#options.own ?? {});
@@ -111,7 +111,7 @@ export class Sinks {
       source: { database: info.name, node: node.id, sink },
       place: { database: info.name, directory },
       save: async (position, timeoutMs) => {
-        // A position would create a removed sink again, without a URL.
+        // Saving the position of a removed sink would recreate the sink without a URL.
         const current = node.databases.known().find((known) => known.name === info.name);
         if (current?.settings.sinks[name] === undefined) return;
         const change = { sinks: { [name]: { position } } };
@@ -131,7 +131,7 @@ function sinkOf({ settings }: DatabaseInfo, name: string): SinkSettings {
   return { url: '', ...DEFAULT_SINK, ...settings.sinks[name] };
 }
 
-/** Another one when the sink has to begin anew. */
+/** Returns a key that changes whenever the sink's delivery must be restarted. */
 function keyOf(info: DatabaseInfo, name: string): string {
   return JSON.stringify([info.id, { ...sinkOf(info, name), position: '' }]);
 }

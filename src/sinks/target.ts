@@ -3,22 +3,22 @@ import type { Encoded } from './envelopes.ts';
 
 /** A receiver of changes. */
 export interface Target {
-  /** Resolves when it has the whole batch for good. */
+  /** Resolves when the receiver has accepted the whole batch. */
   send(batch: Encoded, signal: AbortSignal): Promise<void>;
   close(): Promise<void>;
 }
 
-/** What targets need to know of their database. */
+/** Information about the source database that targets need. */
 export interface Place {
   readonly database: string;
-  /** For files. */
+  /** The node's data directory, used by file sinks. */
   readonly directory: string;
 }
 
-/** What a URL may take from the environment of its node: nobody can ask for other variables. */
+/** A sink URL can use only these environment variables, so that it cannot leak any others. */
 const VARIABLE = /\$(QUORLITE_SINK_\w+)/g;
 
-/** Opens what the URL of a sink names. */
+/** Opens the target for a sink's URL. */
 export async function openTarget(sink: SinkSettings, place: Place): Promise<Target> {
   const url = sink.url.replaceAll(VARIABLE, (_, name: string) => process.env[name] ?? '');
   switch (/^[a-z]+/.exec(url)?.[0]) {
