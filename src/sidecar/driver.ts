@@ -9,7 +9,7 @@ import { type SidecarStatus, STARTING, statusOf } from './status.ts';
 /** How often the shards are looked up, and progress is stored. */
 const TICK_MS = 3000;
 
-/** The pause after a failure, and the least time between two reports of the status. */
+/** The pause after a failure, and the minimum interval between status reports. */
 const PAUSE_MS = 100;
 
 /** How often all tables are scanned, for writes that fire no trigger. */
@@ -19,7 +19,7 @@ const SCAN_MS = 3_600_000;
 export class Driver {
   readonly #replicator: Replicator;
   readonly #report: (status: SidecarStatus) => void;
-  /** Shards that have no changes: a wait for the next ones is under way. */
+  /** Idle shards, for which a wait for new changes is in progress. */
   readonly #quiet = new Set<number>();
   #woken = Promise.withResolvers<void>();
   #isTickDue = true;
@@ -34,7 +34,7 @@ export class Driver {
   }
 
   /**
-   * Runs until `signal` is aborted, and then sends what is left.
+   * Runs until `signal` is aborted, and then sends the remaining changes.
    *
    * @throws {QuorliteError} when the file is deleted or replaced
    */
@@ -87,7 +87,7 @@ export class Driver {
     }
   }
 
-  /** A step that fails does not keep the others from running. */
+  /** Runs each step once. A failed step does not prevent the others from running. */
   async #round(): Promise<boolean> {
     const replicator = this.#replicator;
     let [isBusy, firstError] = [false, ''];
@@ -129,7 +129,7 @@ export class Driver {
     for (const shard of shards) {
       this.#quiet.add(shard);
       const wait = replicator.wait(shard);
-      // After a failure, `receive` meets the same error and handles it.
+      // If the wait fails, `receive` gets the same error and handles it.
       void Promise.allSettled([wait]).then(() => {
         this.#quiet.delete(shard);
         this.#woken.resolve();

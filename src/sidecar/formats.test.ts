@@ -37,7 +37,7 @@ test('decode() skips columns that it does not know, and refuses a row that is cu
   assert.throws(() => codec.decode(fromHex(DATA.slice(0, -2))), { code: 'corrupt' });
 });
 
-test('nextTime() follows the calendar, never goes back, and leaves room for corrections', () => {
+test('nextTime() follows the wall clock, never goes back, and leaves room for corrections', () => {
   assert.equal(nextTime(0n, 2), 2n << 20n);
   assert.equal(nextTime((2n << 20n) + 3n, 1), (2n << 20n) + 1024n);
 });

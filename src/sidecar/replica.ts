@@ -26,7 +26,7 @@ import {
   type Tracked,
 } from './schema/tracked.ts';
 
-/** How long one transaction takes entries from the change log. */
+/** Time limit for draining the change log in one transaction. */
 const COLLECT_MS = 100;
 
 /**
@@ -41,7 +41,10 @@ export class FileReplica {
   readonly outbox: Outbox;
   /** Scans that are not complete, by slot. */
   readonly scans: Map<number, ScanPosition> = new Map();
-  /** Changes with the schema: rows that were sent before may be needed in this file again. */
+  /**
+   * Tags sent rows so that they are skipped on receipt. It is renewed when the schema changes,
+   * because the file may then need those rows again.
+   */
   sender: number = newSender();
   /** Another connection has changed the schema. Restoring a backup into the file does that too. */
   mayBeRestored = false;
@@ -51,7 +54,7 @@ export class FileReplica {
   /** Tables whose logged changes are sent, by slot. */
   #sending: ReadonlyMap<number, Table> = new Map();
   #tables: ReadonlyMap<number, Table> = new Map();
-  /** What `#cookie` gave when the triggers were made, and when the cluster agreed. */
+  /** The values of `#cookie` when the triggers were created, and when the schemas last matched. */
   #captured = '';
   #agreed = '';
   #hasHiddenTriggers = false;
@@ -89,12 +92,12 @@ export class FileReplica {
       .map(({ slot }) => slot);
   }
 
-  /** False: `reconcile` is needed before rows can be exchanged. */
+  /** Whether the schema matches the cluster's. If not, call `reconcile` before exchanging rows. */
   get isAgreed(): boolean {
     return this.#agreed !== '';
   }
 
-  /** Looks for changes of the schema in the file; gives `isAgreed`. */
+  /** Checks the file for schema changes and returns `isAgreed`. */
   checkSchema(): boolean {
     if (this.#agreed !== this.#cookie()) this.#agreed = '';
     return this.isAgreed;
@@ -110,12 +113,12 @@ export class FileReplica {
     });
   }
 
-  /** Begins a scan of these tables, or of all. */
+  /** Starts a scan of the given tables, by default all of them. */
   scan(slots: Iterable<number> = loadTracked(this.file).map(({ slot }) => slot)): void {
     for (const slot of slots) this.scans.set(slot, SCAN_START);
   }
 
-  /** Changes over to other shards. They get every row again, with the time that it has. */
+  /** Switches to a new set of shards. Every row is sent again with its existing timestamp. */
   async useShards(ids: readonly string[]): Promise<void> {
     const { file } = this;
     await this.#changeSchema(() => {
@@ -126,7 +129,7 @@ export class FileReplica {
           ...(isNewSchema ? unbind(one) : one),
           needsResend: first !== undefined,
         });
-      // Their rows have ids of the old schema.
+      // Waiting and unsent rows refer to ids of the old schema, so discard them.
       if (isNewSchema)
         file.exec(`DELETE FROM ${VERSIONS} WHERE (slot, key) IN (SELECT slot, key FROM ${WAITING});
           DELETE FROM ${WAITING}; DELETE FROM ${OUTBOX}`);
@@ -147,7 +150,7 @@ export class FileReplica {
       this.scan(recaptured);
       this.#openTables(revisions);
       this.file.exec(`UPDATE ${WAITING} SET is_due = 0 WHERE slot IN (${this.disputed.join()})`);
-      // The rest of a transaction may have gone with its table.
+      // The rest of a transaction may have been discarded when its table was dropped.
       if (!this.log.observe()) this.outbox.end();
       if (restored.size > 0) this.#collect(Infinity);
       for (const slot of restored) forgetVersions(this.file, slot);
@@ -160,8 +163,9 @@ export class FileReplica {
   }
 
   /**
-   * Moves the change log to the outbox, and then runs `work` in the same transaction. False: `work`
-   * has not run, because the schema has changed or the change log is too long for one transaction.
+   * Moves the change log to the outbox, and then runs `work` in the same transaction. Returns false
+   * without running `work` if the schema has changed or the change log is too long for one
+   * transaction.
    */
   async merge(work: (merge: Merge) => void): Promise<boolean> {
     const { file } = this;
@@ -183,13 +187,13 @@ export class FileReplica {
       return true;
     };
     return await file.write(transaction).catch((error: unknown) => {
-      // What is in memory may be ahead of the file now.
+      // After the rollback, the state in memory may be ahead of the file.
       if (hasBegun) this.#agreed = '';
       throw error;
     });
   }
 
-  /** Says whether the change log is empty afterwards. */
+  /** Moves change log entries to the outbox. Returns whether the change log is now empty. */
   #collect(deadline: number): boolean {
     do {
       const taken = this.log.take(this.#sending);
@@ -249,11 +253,11 @@ export class FileReplica {
     this.#hasHiddenTriggers = true;
   }
 
-  /** Changes with the schema, and when somebody asks to resume a table. */
+  /** Returns a value that changes when the schema changes or a table resume is requested. */
   #cookie(): string {
     const { file } = this;
     const versions = [file.number('PRAGMA schema_version'), file.number('PRAGMA user_version')];
-    // A backup from before the sidecar lacks our tables.
+    // A restored backup that predates the sidecar does not have our tables.
     if (versions[0] !== this.#installedVersion && !isInstalled(file)) return 'not installed';
     this.#installedVersion = versions[0];
     return JSON.stringify([versions, file.get('resume')]);

@@ -12,34 +12,34 @@ import type { TablePatterns } from './schema/objects.ts';
 import { latestOf, type Revision } from './schema/revision.ts';
 import { markIncomplete, saveTracked } from './schema/tracked.ts';
 
-/** A migration that has failed is tried again after so many times its duration. */
+/** A failed migration is retried after its duration multiplied by this factor. */
 const RETRY_FACTOR = 20;
 
 /** How a file is replicated. */
 export interface ReplicatorOptions extends TablePatterns {
   /** A transaction with more changed rows is replicated in parts. */
   readonly transactionRows: number;
-  /** For what people should know, and what needs no retry. */
+  /** Reports a problem that the operator should know about, but that needs no retry. */
   readonly warn: (message: string) => void;
 }
 
 /**
  * The steps that exchange rows between one file and the cluster. They run one at a time, in any
- * order. Each does a limited amount of work and says whether there was any. A step that fails can
- * be repeated, and the process may be killed at any point.
+ * order. Each does a limited amount of work and returns whether it found work. A step that fails
+ * can be repeated, and the process may be killed at any point.
  */
 export class Replicator {
   readonly replica: FileReplica;
-  /** Rows since the start, and how old the last received one was. */
+  /** Row counts since startup, and the age of the last received row. */
   readonly counts = { sent: 0, received: 0, delayMs: 0 };
-  /** The applied index of each shard. The file may have an earlier one while no rows come. */
+  /** The applied index of each shard. The value in the file may lag while no rows arrive. */
   applied: readonly number[] = [];
   readonly #file: AppFile;
   readonly #shards: Shards;
   readonly #store: Store;
   readonly #options: ReplicatorOptions;
   #revisions: readonly Revision[] = [];
-  /** Repeated until the outcome is known. */
+  /** Proposed schema revisions. They are sent again until the outcome is known. */
   #proposals: readonly Revision[] = [];
   #mayLackRevisions = true;
   #retryAt = Infinity;
@@ -68,7 +68,7 @@ export class Replicator {
     return this.#file.get('incomplete').filter((object) => this.replica.tables.has(object));
   }
 
-  /** Finds the shards. To be repeated from time to time, because they can change. */
+  /** Looks up the shards. Call it periodically, because they can change. */
   async connect(): Promise<void> {
     await this.replica.capture();
     const ids = await this.#shards.open();
@@ -115,7 +115,7 @@ export class Replicator {
     return true;
   }
 
-  /** Stores how far sending and receiving are. */
+  /** Saves the progress of sending and receiving in the file. */
   async save(): Promise<void> {
     if (this.isReady) await this.replica.merge(() => this.#file.set('applied', this.applied));
   }
@@ -133,7 +133,7 @@ export class Replicator {
       if (unit.count > 0)
         await this.#store.write(outbox.rowsOf(unit), { sender: unit.sender, count });
     } catch (error) {
-      // Together with the rows that it replaces, it may exceed what a transaction can change.
+      // The new and old rows together may exceed the transaction size limit. Retry with half.
       if (hasCode(error, 'sql') || hasCode(error, 'too-large'))
         this.#rowsMax = Math.ceil(unit.count / 2);
       throw error;
@@ -164,7 +164,7 @@ export class Replicator {
       const after = applied[shard] ?? 0;
       try {
         const part = await this.#store.receive(shard, { after, sender });
-        // Entries that change nothing, such as the first of a term, have no place in the stream.
+        // Entries that change nothing, such as the first of a term, do not appear in the stream.
         if (part.through === after && this.#barrier !== null) this.#barrier[shard] = 0;
         applied[shard] = part.through;
         parts.push(part);
@@ -238,7 +238,7 @@ export class Replicator {
     return true;
   }
 
-  /** Resolves rows that violate a constraint, once the file has all that could make them valid. */
+  /** Resolves rows that violate a constraint, once the file has caught up with all shards. */
   async resolve(): Promise<boolean> {
     const file = this.#file;
     // An index that other nodes do not have must not delete their rows.
@@ -266,7 +266,7 @@ export class Replicator {
     return true;
   }
 
-  /** False: the schemas have to be compared first. */
+  /** Applies received rows. Returns false if the schemas must be reconciled first. */
   async #apply(rows: Received['rows'], applied: readonly number[]): Promise<boolean> {
     const isKnown = (): boolean => rows.every(({ revision }) => revision <= this.#revisions.length);
     if (!isKnown()) {
@@ -297,7 +297,7 @@ export class Replicator {
     return false;
   }
 
-  /** Follows the shards from `applied` on, and copies what they had before. */
+  /** Starts reading shard changes after `applied`, and schedules a copy of all earlier rows. */
   async #beginCopy(applied: readonly number[]): Promise<void> {
     await this.#readRevisions();
     await this.#file.write(() => {

@@ -1,4 +1,4 @@
-// The thread of `restore`.
+// The worker thread that `restore` starts.
 
 import { workerData } from 'node:worker_threads';
 

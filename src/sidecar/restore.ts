@@ -4,7 +4,7 @@ import { Worker } from 'node:worker_threads';
 import { messageOf, QuorliteError } from '../base/errors.ts';
 import { sourceOrBuilt } from '../base/source-or-built.ts';
 
-/** The application's file, and the SQLite file whose rows it is to have. */
+/** The paths of the application's file and of the SQLite file to restore rows from. */
 export interface Restore {
   readonly path: string;
   readonly dump: string;

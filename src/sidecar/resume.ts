@@ -7,13 +7,13 @@ import { isInstalled, openExisting } from './file/install.ts';
 import type { Keep } from './file/layout.ts';
 import { loadTracked } from './schema/tracked.ts';
 
-/** How long to wait for the sidecar, and how often to look. */
+/** How long to wait for the sidecar, and how often to poll. */
 const WAIT_MS = 10_000;
 const POLL_MS = 20;
 
 /**
- * Resumes a stopped table or other object. False: no sidecar has done it yet; the request stays in
- * the file until one does.
+ * Resumes replication of a stopped table or other object. Returns false if no sidecar handled the
+ * request in time; the request then stays in the file until one does.
  *
  * @throws {QuorliteError} `invalid-request` when it is not stopped, or is stopped again
  */
@@ -35,7 +35,7 @@ export async function resume(path: string, name: string, keep: Keep): Promise<bo
   }
 }
 
-/** Leaves the request in the file; gives the slot of the object. */
+/** Stores a resume request in the file and returns the object's slot. */
 export function requestResume(file: AppFile, name: string, keep: Keep): Promise<number> {
   return file.write(() => {
     const stopped = isInstalled(file)

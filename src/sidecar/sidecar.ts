@@ -20,23 +20,23 @@ import type { Revision } from './schema/revision.ts';
 import { type SidecarStatus, STARTING } from './status.ts';
 import type { WorkerData, WorkerMessage } from './worker.ts';
 
-/** How often a node checks whether the leaders have to be spread again. */
+/** How often a node checks whether the shard leaders need rebalancing. */
 const BALANCE_MS = 3000;
 
-/** It checks less often after failures, because a failed transfer holds up writes. */
+/** The maximum check interval. It grows after failures, because a failed transfer delays writes. */
 const BALANCE_MS_MAX = 20_000;
 
-/** A sidecar that stops goes on sending for at most so long. */
+/** How long a sidecar continues to send pending changes at shutdown. */
 const DRAIN_MS = 3000;
 
-/** A row from further in the future shows that a clock is wrong. */
+/** A row timestamp more than this far in the future indicates a wrong clock. */
 const SKEW_MS_MAX = 5000;
 
 /** What is replicated, and how. */
 export interface SidecarSettings extends Omit<WorkerData, 'port'> {
-  /** The least number of shards. */
+  /** The minimum number of shards. */
   readonly shards: number;
-  /** The URL of a sink for all shards; null: none. */
+  /** The URL of a sink for all shards, or null. */
   readonly sink: string | null;
 }
 
@@ -46,7 +46,7 @@ export class Sidecar {
   readonly #logger: Logger;
   readonly #lock: Disposable;
   #status = STARTING;
-  /** Until then the node itself logs what it waits for. */
+  /** Whether the node has joined the cluster. Until then, the node logs why it is waiting. */
   #isMember = false;
   #notices: ReadonlySet<string> = new Set();
   #revisionOf: (number: number) => Promise<Revision | undefined> = () =>
@@ -61,12 +61,12 @@ export class Sidecar {
     this.#lock = lockFile(settings.path);
   }
 
-  /** For `/status`. */
+  /** Returns the sidecar's section of `/status`. */
   sections(): Readonly<Record<string, unknown>> {
     return { sidecar: { file: this.#settings.path, ...this.#status } };
   }
 
-  /** For `/metrics`. */
+  /** Writes the sidecar's metrics for `/metrics`. */
   writeMetrics(out: Exposition): void {
     const status = this.#status;
     const gauge = (name: string, help: string, value: number): void =>
@@ -76,7 +76,7 @@ export class Sidecar {
       'Local changes that the cluster has not acknowledged.',
       status.pending_rows,
     );
-    gauge('lag_seconds', 'Age of the oldest of those changes.', status.lag_ms / 1000);
+    gauge('lag_seconds', 'Age of the oldest unacknowledged change.', status.lag_ms / 1000);
     gauge(
       'delay_seconds',
       'Age of the last received change when it was applied.',
@@ -95,12 +95,12 @@ export class Sidecar {
     ]);
   }
 
-  /** Stored changes as streams and sinks give them. */
+  /** Translates shard changes into changes of the application's tables, for streams and sinks. */
   showChanges(part: HistoryPart): Promise<HistoryPart> {
     return showChanges(part, this.#revisionOf);
   }
 
-  /** Replicates until `signal` is aborted. Rejects when it cannot go on. */
+  /** Replicates until `signal` is aborted. Rejects on a fatal error. */
   async run(node: RunningNode, signal: AbortSignal): Promise<void> {
     const { shards: count, sink, ...options } = this.#settings;
     const { port1, port2: port } = new MessageChannel();
@@ -153,7 +153,7 @@ export class Sidecar {
   }
 }
 
-/** What is logged once for as long as it holds. */
+/** Returns the current warnings. Each is logged once, when its condition first appears. */
 function noticesOf(status: SidecarStatus, path: string): ReadonlySet<string> {
   const notices = new Set<string>();
   if (status.error !== '') notices.add(`Replication is waiting and will retry. ${status.error}`);

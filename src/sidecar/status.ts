@@ -19,7 +19,7 @@ export interface SidecarStatus {
   readonly conflicts: number;
 }
 
-/** Before the file has its triggers. */
+/** The status until the capture triggers are installed. */
 export const STARTING: SidecarStatus = {
   state: 'starting',
   error: '',
@@ -35,7 +35,7 @@ export const STARTING: SidecarStatus = {
   conflicts: 0,
 };
 
-/** The status without its error. */
+/** Returns the replicator's status. The caller fills in `error`. */
 export function statusOf(replicator: Replicator): SidecarStatus {
   const { replica, counts, applied } = replicator;
   const [logged, unsent] = [replica.log.backlog, replica.outbox.backlog];

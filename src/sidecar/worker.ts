@@ -1,5 +1,5 @@
 // The thread that works on the application's file. A large transaction blocks it for a second or
-// more, which on the main thread would cost the node its heartbeats.
+// more, which on the main thread would delay the node's heartbeats.
 
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 
@@ -9,13 +9,13 @@ import { openFile } from './file/install.ts';
 import { Replicator, type ReplicatorOptions } from './replicator.ts';
 import type { SidecarStatus } from './status.ts';
 
-/** What the thread is started with. */
+/** The startup arguments of the worker thread. */
 export interface WorkerData extends Omit<ReplicatorOptions, 'warn'> {
   readonly path: string;
   readonly port: MessagePort;
 }
 
-/** What it posts: its status, or a warning. */
+/** A message from the worker thread: its status or a warning. */
 export type WorkerMessage = SidecarStatus | string;
 
 const { path, port, ...options } = workerData as WorkerData;

@@ -12,7 +12,7 @@ export const SCHEMA = 'sidecar_schema';
 /** One row, which every transaction updates first to say which sidecar sends it. */
 export const SENDER = 'sidecar_sender';
 
-/** Each can be repeated. */
+/** Idempotent statements that create the tables of a shard. */
 export const CREATE_TABLES: readonly string[] = [
   `CREATE TABLE IF NOT EXISTS ${ROWS} (object INTEGER, key, time INTEGER, hash INTEGER,
      revision INTEGER, data BLOB, PRIMARY KEY (object, key)) WITHOUT ROWID`,
@@ -23,7 +23,7 @@ export const CREATE_TABLES: readonly string[] = [
 /** The number of columns of `ROWS`. */
 export const ROW_WIDTH = 6;
 
-/** A row of `ROWS`. @throws {QuorliteError} `corrupt` */
+/** Decodes a row of the table `ROWS`. @throws {QuorliteError} `corrupt` */
 export function storedRow([object, key, time, hash, revision, data]: readonly TypedValue[]): Row {
   if (data !== null && !(data instanceof Uint8Array)) throw malformedRow();
   return {

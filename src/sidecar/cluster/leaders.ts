@@ -2,21 +2,21 @@ import type { NodeId } from '../../base/ids.ts';
 import type { Databases } from '../../db/databases.ts';
 import { shardNames, STEP_MS } from './node-shards.ts';
 
-/** The leader of each shard, as this node knows it; null: there is none. */
+/** Returns the leader of each shard as known to this node, or null for a shard without one. */
 export async function leadersOf(databases: Databases): Promise<readonly (NodeId | null)[]> {
   const shards = await Promise.all(shardNames(databases).map((name) => databases.find(name)));
   return shards.map((shard) => shard.leader()?.id ?? null);
 }
 
-/** The nodes that can lead now, sorted. */
+/** Returns the reachable voters, sorted by id. */
 export async function candidatesOf(databases: Databases): Promise<readonly NodeId[]> {
   const nodes = await databases.main.nodes(0);
   return nodes.flatMap(({ id, voter, reachable }) => (voter && reachable ? [id] : [])).sort();
 }
 
 /**
- * Moves each shard to the node that its setting `shardLeader` names, or else to the nodes in turn.
- * With `from`, only shards that this node leads are moved.
+ * Transfers each shard's leadership to the node in its `shardLeader` setting, or else round-robin.
+ * If `from` is given, only the shards led by that node are transferred.
  */
 export async function spreadLeaders(databases: Databases, from?: NodeId): Promise<void> {
   const names = shardNames(databases);

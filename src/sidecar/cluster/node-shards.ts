@@ -7,7 +7,7 @@ import type { Databases } from '../../db/databases.ts';
 import { NO_BOUNDS } from '../../db/request.ts';
 import type { Shards } from './shards.ts';
 
-/** Limit of one step in the cluster. */
+/** Timeout of one cluster operation. */
 export const STEP_MS = 10_000;
 
 /** A write may have to wait for a large transaction of another node. */
@@ -37,12 +37,12 @@ export async function createShards(databases: Databases, count: number): Promise
   }
 }
 
-/** The shards of a node in this process: at least `count`, each with the sink at URL `sink`. */
+/** Accesses the shards through the local node. Creates at least `count`, each with `sink`. */
 export function nodeShards(
   databases: Databases,
   { count, sink }: { readonly count: number; readonly sink: string | null },
 ): Shards {
-  /** As `open` gave them last. Indexes of one database mean nothing in its successor. */
+  /** The database ids at the last `open`. Log indexes are invalid once a database is replaced. */
   let groups: readonly number[] = [];
   const find = async (shard: number): Promise<Database> => {
     const database = await databases.find(shardName(shard));

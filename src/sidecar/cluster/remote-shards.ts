@@ -29,7 +29,7 @@ export function serveShards(port: MessagePort, shards: Shards): void {
   });
 }
 
-/** The shards that are served at the other end of `port`. */
+/** Returns a proxy for the shards served at the other end of `port`. */
 export function remoteShards(port: MessagePort): Shards {
   const open = new Map<number, PromiseWithResolvers<never>>();
   let lastId = 0;

@@ -4,26 +4,26 @@ import type { Reply } from '../../db/request.ts';
 /** Every shard costs a heartbeat and a SQLite connection on each node. */
 export const SHARDS_MAX = 256;
 
-/** A request to one shard. Shards are counted from 0 here, and from 1 for people. */
+/** A request to one shard. Shards are numbered from 0 in code, and from 1 for users. */
 export interface ShardRequest {
   readonly shard: number;
-  /** From `encodeWork`. */
+  /** The statements, encoded by `encodeWork`. */
   readonly work: Uint8Array;
 }
 
 /**
  * The replicated databases through which sidecars exchange rows. Arguments and results can be
- * passed between threads. Every promise ends by itself; rejections are those of `Database`.
+ * passed between threads. Every promise eventually settles; errors are the same as for `Database`.
  */
 export interface Shards {
-  /** Creates missing shards. Gives an id for each, which changes when its database is replaced. */
+  /** Creates missing shards. Returns an id per shard, which changes if its database is replaced. */
   open(): Promise<readonly string[]>;
   execute(
     request: ShardRequest & { readonly transaction: string | null; readonly mayStayOpen: boolean },
   ): Promise<Reply>;
   /** A linearizable read. */
   query(request: ShardRequest): Promise<Reply>;
-  /** The next stored changes after an index; with `waits`, it waits some seconds for them. */
+  /** Returns the next changes after an index. With `waits`, waits a few seconds for new ones. */
   changes(request: {
     readonly shard: number;
     readonly after: number;

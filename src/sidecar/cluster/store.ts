@@ -15,7 +15,7 @@ import { decodeRevision, encodeRevision, type Revision } from '../schema/revisio
 import { CREATE_TABLES, ROW_WIDTH, ROWS, SCHEMA, SENDER, storedRow } from './layout.ts';
 import type { Shards } from './shards.ts';
 
-/** Rows of one INSERT. Only two sizes are used, so that both statements stay prepared. */
+/** Rows per INSERT. Only two sizes are used, so that both statements stay prepared. */
 const STATEMENT_ROWS = 32;
 const [UPSERT_ONE, UPSERT_MANY] = [upsertSql(1), upsertSql(STATEMENT_ROWS)];
 
@@ -31,22 +31,22 @@ const SELECT_PAGE = `SELECT * ${NEXT_ROWS} LIMIT 1 + (
 /** Whole transactions of one shard. */
 export interface Received {
   readonly rows: readonly Row[];
-  /** The index after which the next ones come. */
+  /** The log index after which to continue reading. */
   readonly through: number;
   readonly hasRevisions: boolean;
 }
 
-/** The rows and the schema that the cluster has. Every write can be repeated without effect. */
+/** Reads and writes the rows and the schema stored in the cluster. Every write is idempotent. */
 export class Store {
   readonly #shards: Shards;
-  /** What `wait` has read, by shard. */
+  /** Changes that `wait` has read ahead, by shard. */
   readonly #ahead = new Map<number, HistoryPart & { readonly after: number }>();
 
   constructor(shards: Shards) {
     this.#shards = shards;
   }
 
-  /** Creates the tables of a shard. Gives an index at the end of a transaction, to follow from. */
+  /** Creates the tables of a shard. Returns a log index from which its changes can be read. */
   async prepare(shard: number): Promise<number> {
     this.#ahead.delete(shard);
     const create = CREATE_TABLES.map((sql): Change => [sql]);
@@ -59,7 +59,7 @@ export class Store {
     return values.map((text) => decodeRevision(String(text)));
   }
 
-  /** Appends revisions, unless the cluster has one with the number of the first. */
+  /** Appends revisions, unless the first one's number is already taken in the cluster. */
   async propose(revisions: readonly Revision[]): Promise<void> {
     const sql = `INSERT INTO ${SCHEMA} SELECT value ->> 'number', value FROM json_each(?1)
       WHERE (SELECT count(*) FROM ${SCHEMA}) < ?1 ->> '$[0].number'`;
@@ -84,7 +84,7 @@ export class Store {
       if (outcome.status === 'rejected') throw QuorliteError.from(outcome.reason, 'sql');
   }
 
-  /** The next rows of a table in a shard, by key; empty: there are no more. */
+  /** Returns the next page of a table's rows in a shard, in key order; empty at the end. */
   async page(
     shard: number,
     { object, after }: { readonly object: number; readonly after: Key | null },
@@ -95,7 +95,7 @@ export class Store {
     );
   }
 
-  /** Waits until this node has all that a shard has committed; gives that index. */
+  /** Waits until this node has applied a shard's committed entries. Returns the index reached. */
   async catchUp(shard: number): Promise<number> {
     return (await this.#shards.query({ shard, work: encodeWork(workOf([], false)) })).index;
   }
@@ -106,7 +106,11 @@ export class Store {
     if (part.records.length > 0) this.#ahead.set(shard, { ...part, after });
   }
 
-  /** The next transactions, without the rows of `sender`. @throws {QuorliteError} `not-kept` */
+  /**
+   * Reads the next transactions, omitting rows sent by `sender`.
+   *
+   * @throws {QuorliteError} `not-kept`
+   */
   async receive(
     shard: number,
     { after, sender }: { readonly after: number; readonly sender: number },
@@ -133,7 +137,7 @@ export class Store {
         if (!isOpen && rows.length >= BATCH.rows) return { rows, through: index, hasRevisions };
       }
       if (!isOpen) return { rows, through, hasRevisions };
-      // Another node has given the beginning, and this one does not have the rest yet.
+      // The start of the transaction came from another node; this node lacks the rest so far.
       if (records.length === 0) return { rows: [], through: after, hasRevisions };
       from = through;
     }
@@ -145,7 +149,7 @@ export class Store {
     );
   }
 
-  /** Executes requests as one transaction. Each is built while the one before is under way. */
+  /** Executes requests as one transaction. Each is encoded while the previous one runs. */
   async #commit(shard: number, requests: Iterable<readonly Change[]>): Promise<Reply> {
     let transaction: string | null = null;
     const execute = async (work: Uint8Array, mayStayOpen: boolean): Promise<Reply> => {

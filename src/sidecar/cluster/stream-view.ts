@@ -15,8 +15,8 @@ interface Shown extends WrittenTable {
 }
 
 /**
- * Changes of a shard as changes of the application's tables, for streams and sinks. Transactions
- * keep their ids. `revisionOf` gives a revision of the schema by its number.
+ * Translates changes of a shard into changes of the application's tables, for streams and sinks.
+ * Transactions keep their ids. `revisionOf` returns a revision of the schema by its number.
  */
 export async function showChanges(
   { records, through }: HistoryPart,

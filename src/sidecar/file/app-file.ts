@@ -20,7 +20,7 @@ const CODE = { error: 1, busy: 5, io: 10, full: 13, tooBig: 18, constraint: 19, 
 /** The sidecar's connection to the application's file. Rows are arrays, integers are bigints. */
 export class AppFile implements Disposable {
   readonly path: string;
-  /** When its last write transaction ended, by `performance.now`. */
+  /** When the sidecar's last write transaction ended, as a `performance.now` time. */
   writtenAt = 0;
   readonly #database: DatabaseSync;
   readonly #statements = new Map<string, StatementSync>();
@@ -30,7 +30,7 @@ export class AppFile implements Disposable {
   constructor(path: string) {
     this.path = path;
     this.#database = new DatabaseSync(path, {
-      // The node that made a change has checked it, and has captured its cascades.
+      // The originating node has already checked foreign keys and captured cascaded changes.
       enableForeignKeyConstraints: false,
       enableDoubleQuotedStringLiterals: true,
       defensive: false,
@@ -54,7 +54,7 @@ export class AppFile implements Disposable {
     this.#database.exec(sql);
   }
 
-  /** Runs the first statement of `sql`; gives the number of changed rows. */
+  /** Runs the first statement of `sql`; returns the number of changed rows. */
   run(sql: string, ...values: readonly SQLInputValue[]): number {
     return Number(this.prepare(sql).run(...values).changes);
   }
@@ -108,7 +108,7 @@ export class AppFile implements Disposable {
     }
   }
 
-  /** Runs `work`. If SQLite refuses one of its statements, undoes it and gives the message. */
+  /** Runs `work`. If SQLite rejects a statement, rolls back and returns the error message. */
   attempt(work: () => void): string | null {
     this.exec('SAVEPOINT attempt');
     try {
@@ -126,7 +126,7 @@ export class AppFile implements Disposable {
     if (this.#database.isOpen) this.#database.close();
   }
 
-  /** SQLite's own busy handler sleeps too long to get the lock between two busy transactions. */
+  /** Polls for the write lock. SQLite's busy handler sleeps too long to catch short gaps. */
   async #lock(): Promise<void> {
     const restMs = this.#restUntil - performance.now();
     if (restMs >= REST_MS_MIN) await delay(restMs);
@@ -160,7 +160,7 @@ export class AppFile implements Disposable {
   }
 }
 
-/** Whether SQLite refused a statement for its text or its values, and not for a failed disk. */
+/** Whether SQLite rejected a statement because of its SQL or values, rather than an I/O failure. */
 export function isRefusal(error: unknown): boolean {
   return [CODE.error, CODE.tooBig, CODE.constraint, CODE.mismatch].includes(codeOf(error));
 }

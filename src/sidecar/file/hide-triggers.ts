@@ -11,7 +11,7 @@ import { reducedTrigger } from './sql-text.ts';
  * `captures`, our own triggers remain too.
  *
  * node:sqlite cannot switch triggers off. So sqlite_schema is edited, loaded, and rolled back. The
- * edit is never committed, and the application's writes pay nothing for an echo check.
+ * edit is never committed, and the application's writes need no check of their origin.
  */
 export function hideTriggers(
   file: AppFile,

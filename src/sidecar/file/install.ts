@@ -16,7 +16,7 @@ const CACHE_KIB = 65_536;
 /**
  * Opens the application's file, or creates it.
  *
- * @throws {QuorliteError} `configuration` or `wrong-version`, with what to do
+ * @throws {QuorliteError} `configuration` or `wrong-version`; the message suggests a fix
  */
 export function openFile(path: string): AppFile {
   let file: AppFile | null = null;
@@ -25,9 +25,9 @@ export function openFile(path: string): AppFile {
       throw new Error(`the sidecar needs Node.js ${NODE_MIN} or newer, not ${process.version}`);
     file = new AppFile(path);
     check(file);
-    // What a power loss takes back is sent or received again.
+    // Commits lost in a power failure are sent or received again, so NORMAL is safe.
     file.exec(`PRAGMA synchronous = NORMAL; PRAGMA cache_size = -${CACHE_KIB}`);
-    // The node that wrote a row has checked it, maybe with functions of the application.
+    // The originating node has run the CHECK constraints, which may need application functions.
     file.exec('PRAGMA ignore_check_constraints = ON');
     return file;
   } catch (cause) {
@@ -37,7 +37,7 @@ export function openFile(path: string): AppFile {
   }
 }
 
-/** Keeps other sidecars away from a file that exists. @throws {QuorliteError} `locked` */
+/** Locks an existing file against other sidecars. @throws {QuorliteError} `locked` */
 export function lockFile(path: string): Disposable {
   try {
     return DirectoryLock.acquire(lockPathOf(path));

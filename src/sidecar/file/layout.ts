@@ -9,7 +9,7 @@ export const FILE_VERSION = 1;
 /** The change log. Triggers write it; it has as many columns `val_1`, … as the widest table. */
 export const LOG = '__marmot___change_log_global';
 
-/** Values by key; `FileState` lists them. */
+/** A key-value table. `FileState` lists the keys. */
 export const STATE = '__marmot__state';
 
 /** One row for each object of the application's schema. Its `slot` is its number in this file. */
@@ -24,7 +24,7 @@ export const OUTBOX = '__marmot__outbox';
 /** Received rows that violate a constraint for now. */
 export const WAITING = '__marmot__waiting';
 
-/** Rows that could not be kept or replicated, for people to look at. */
+/** Rows that could not be kept or replicated, saved for manual review. */
 export const CONFLICTS = '__marmot__conflicts';
 
 /** No AUTOINCREMENT: it adds the table sqlite_sequence, which cannot be removed. */
@@ -41,7 +41,7 @@ export const CREATE_TABLES: string = `
     reason TEXT, row TEXT);
   INSERT INTO ${STATE} VALUES ('version', ${FILE_VERSION})`;
 
-/** Whose definition of a stopped table is kept. */
+/** Which definition to keep when the replication of a stopped table is resumed. */
 export type Keep = 'local' | 'cluster';
 
 /** The keys of the table `STATE`; values are JSON. */
@@ -51,11 +51,11 @@ export interface FileState {
   readonly clock: string;
   /** The ids of the shards with which the file was last used. */
   readonly shards: readonly string[];
-  /** The applied index of each shard; 0 or missing: it has not been followed yet. */
+  /** The applied index of each shard; 0 or missing if the shard has not been read yet. */
   readonly applied: readonly number[];
-  /** Tables of which the file may have missed rows, by their ids in the cluster. */
+  /** The cluster ids of the tables for which this file may have missed rows. */
   readonly incomplete: readonly number[];
-  /** What `quorlite sidecar-resume` asks for, by slot. */
+  /** Pending requests from `quorlite sidecar-resume`, by slot. */
   readonly resume: Readonly<Record<number, Keep>>;
 }
 

@@ -48,10 +48,10 @@ export function textBetween(sql: string, tokens: readonly Token[]): string {
   return sql.slice(tokens[0]?.start ?? 0, tokens.at(-1)?.end ?? 0);
 }
 
-/** A trigger with only the statements that write to a table that `keeps` accepts; null: none do. */
+/** Reduces a trigger to its writes to tables that `keeps` accepts; null if none remain. */
 export function reducedTrigger(sql: string, keeps: (table: string) => boolean): string | null {
   const tokens = tokensIn(sql);
-  // BEGIN can be a name as well.
+  // BEGIN can also be an identifier, so check that a statement follows it.
   const first = tokens.findIndex(
     ({ text }, at) =>
       at > 3 &&

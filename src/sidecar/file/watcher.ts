@@ -2,13 +2,13 @@ import { type FSWatcher, realpathSync, statSync, watch } from 'node:fs';
 
 import type { AppFile } from './app-file.ts';
 
-/** Notifications can be missing, so the file is also polled: at least this often. */
+/** The maximum polling interval. The file is polled because notifications can be lost. */
 const POLL_MS_MAX = 1000;
 
-/** A busy file is only polled: a notification for each write would cost more. */
+/** Idle time before notifications are enabled. For a busy file, polling is cheaper. */
 const WATCH_AFTER_MS = 8;
 
-/** Tells when another connection has committed. */
+/** Detects commits by other connections. */
 export class FileWatcher implements Disposable {
   readonly #file: AppFile;
   readonly #onCommit: () => void;
@@ -41,7 +41,7 @@ export class FileWatcher implements Disposable {
     try {
       if (performance.now() - this.#activeAt >= WATCH_AFTER_MS) this.#watcher ??= this.#watch();
     } catch {
-      // The system has no watches left, or none for this file system. Polling goes on.
+      // The watch limit is reached, or the file system cannot be watched. Polling continues.
     }
     try {
       const version = this.#file.number('PRAGMA data_version');
@@ -51,7 +51,7 @@ export class FileWatcher implements Disposable {
         this.#onCommit();
       }
     } catch {
-      // The next step of the replicator meets the same error, and reports it.
+      // The next step of the replicator gets the same error, and reports it.
     }
     const delayMs = Math.min(POLL_MS_MAX, Math.ceil(performance.now() - this.#activeAt));
     this.#timer = setTimeout(() => this.#poll(), delayMs);
@@ -60,7 +60,7 @@ export class FileWatcher implements Disposable {
   #watch(): FSWatcher {
     const onEvent = (): void => {
       this[Symbol.dispose]();
-      // Right after a write of the sidecar, that write is the likely cause: few polls will do.
+      // An event right after the sidecar's own write is probably caused by it, so poll less.
       const now = performance.now();
       const isOwn = now - this.#file.writtenAt < WATCH_AFTER_MS / 2;
       this.#activeAt = Math.max(this.#activeAt, isOwn ? now - WATCH_AFTER_MS : now);

@@ -10,12 +10,12 @@ import type { Value } from '../../command/command.ts';
 import { TAG } from '../../result/typed-layout.ts';
 
 /**
- * A value in the application's file. A string stands for a TEXT by its bytes, in upper-case
- * hexadecimal: node:sqlite would change a text that is not valid UTF-8.
+ * A value in the application's file. A TEXT is represented by its bytes in upper-case hexadecimal,
+ * because node:sqlite would change a text that is not valid UTF-8.
  */
 export type Cell = Value;
 
-/** SQL that gives the value of `expression` as a cell. */
+/** SQL that returns the value of `expression` as a cell. */
 export function cellColumn(expression: string): string {
   return `iif(typeof(${expression}) = 'text', hex(${expression}), ${expression})`;
 }
@@ -69,7 +69,7 @@ export function readCell(reader: ByteReader): Cell {
   }
 }
 
-/** The value that a cell stands for. Invalid UTF-8 becomes replacement characters. */
+/** Converts a cell to its value. Invalid UTF-8 becomes replacement characters. */
 export function valueOf(cell: Cell): Value {
   return typeof cell === 'string' ? Buffer.from(cell, 'hex').toString() : cell;
 }

@@ -5,7 +5,7 @@ import type { Cell } from './cell.ts';
 import { BATCH } from './outbox.ts';
 import type { Table } from './table.ts';
 
-/** An entry of the change log. Of a deleted row, `cells` has only the primary key. */
+/** An entry of the change log. For a deleted row, `cells` has only the primary key. */
 export interface Logged {
   readonly id: number;
   readonly table: Table;
@@ -32,7 +32,7 @@ export class ChangeLog {
     this.#file = file;
   }
 
-  /** How many entries wait, and when the oldest was written; 0 when there is none. */
+  /** The number of pending entries, and the time of the oldest (0 if there are none). */
   get backlog(): { readonly rows: number; readonly sinceMs: number } {
     const sql = `SELECT (SELECT max(id) FROM ${LOG}) - id + 1, ${CREATED_AT} FROM ${LOG}
       WHERE id > ? LIMIT 1`;
@@ -40,20 +40,20 @@ export class ChangeLog {
     return { rows: Number(rows), sinceMs: Number(since) };
   }
 
-  /** Notes where the log ends now; says whether entries wait. It needs no lock. */
+  /** Records the current end of the log and returns whether entries are pending. Needs no lock. */
   observe(): boolean {
     const last = this.#file.number(`SELECT max(id) FROM ${LOG}`);
-    // One end for each batch is enough.
+    // One transaction boundary per batch is enough.
     if (last - (this.#ends.at(-2) ?? -Infinity) < BATCH.rows) this.#ends.pop();
     if (last > (this.#ends.at(-1) ?? this.#after)) this.#ends.push(last);
     return last > this.#after;
   }
 
-  /** Begins with the first entry again, after a change of the schema or a rollback. */
+  /** Restarts from the first entry, after a schema change or a rollback. */
   rewind(): void {
     const last = this.#file.number(`SELECT max(id) FROM ${LOG}`);
     const names = this.#file.all<[string]>(`SELECT name FROM pragma_table_info('${LOG}')`).flat();
-    // In groups, because SQLite limits the depth of an expression.
+    // Sum the terms in groups, because SQLite limits the depth of an expression.
     const terms = names.map(
       (name, at) => `${at % 100 === 0 ? ') + (' : '+'} ifnull(octet_length(${name}), 0)`,
     );
@@ -62,7 +62,7 @@ export class ChangeLog {
     this.#after = 0;
   }
 
-  /** Removes and gives the next batch of entries; null: none wait. Needs the write lock. */
+  /** Removes and returns the next batch of entries; null if there is none. Needs the write lock. */
   take(tables: ReadonlyMap<number, Table>): { entries: readonly Logged[]; isEnd: boolean } | null {
     if (!this.observe()) return null;
     const file = this.#file;

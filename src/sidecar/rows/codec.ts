@@ -13,7 +13,7 @@ const writer = new ByteWriter(4096);
  * changes no encoded row, and rows of any revision can be decoded.
  */
 export class RowCodec {
-  /** What each column has when a row does not name it. */
+  /** The value of each column when an encoded row omits it. */
   readonly absent: readonly Cell[];
   readonly #columns: readonly SharedColumn[];
   readonly #places: ReadonlyMap<number, number>;
@@ -26,7 +26,7 @@ export class RowCodec {
     this.#keyPlaces = keyColumns(columns).map((column) => columns.indexOf(column));
   }
 
-  /** `cells` has one for each column; further ones are ignored. */
+  /** Encodes a row from one cell per column. Extra cells are ignored. */
   encode(cells: readonly Cell[]): Uint8Array {
     writer.reset();
     this.#columns.forEach(({ id }, at) => {
@@ -49,7 +49,9 @@ export class RowCodec {
     return cells;
   }
 
-  /** Equal for all rows whose primary keys SQLite takes for equal; null: a part of it is NULL. */
+  /**
+   * Returns the normalized primary key, so that keys equal in SQLite match; null if it has NULL.
+   */
   keyOf(cells: readonly Cell[]): Key | null {
     writer.reset();
     for (const at of this.#keyPlaces) {

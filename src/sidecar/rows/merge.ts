@@ -13,12 +13,12 @@ import { compareVersions, nextTime, UNKNOWN_TIME, type Version } from './version
 /** A row has to fit in one request to the cluster. */
 const ROW_MIB_MAX = 15;
 
-/** In one transaction; each takes several statements. */
+/** Maximum number of rows resolved per transaction. Each takes several statements. */
 const RESOLVED_ROWS_MAX = 500;
 
 const NO_VERSION: Version = { time: 0n, hash: 0 };
 
-/** Gives rows their versions, and keeps the winners, within one write transaction of the file. */
+/** Assigns versions to rows and keeps the newest, within one write transaction of the file. */
 export class Merge {
   /** The latest time that this file has seen. */
   clock: bigint;
@@ -34,7 +34,7 @@ export class Merge {
     this.#revisions = revisions;
   }
 
-  /** A write of the application. */
+  /** Assigns a version to a row that the application wrote, and queues it for sending. */
   written({ table, cells, isDeleted, createdMs }: Logged): void {
     const key = table.codec.keyOf(cells);
     if (key !== null)
@@ -59,7 +59,7 @@ export class Merge {
     }
   }
 
-  /** A row from the cluster. `finish` must follow the last one. */
+  /** Merges a row from the cluster. Call `finish` after the last row. */
   receive(table: Table, row: Row): void {
     const own = table.tracked.hasOwnRows || row.time === UNKNOWN_TIME ? ownRow(table, row) : null;
     if (!table.advance(row)) return;
@@ -67,7 +67,7 @@ export class Merge {
     if (own !== null) table.report(own, 'replaced: the cluster has another row with this key');
     const complete = this.#completed(table, row);
     if (store(table, complete)) return;
-    // Its old values may be what another row needs.
+    // Delete the old row, because another row may need its unique values.
     table.delete(row.key);
     this.#refused.push([table, complete]);
   }
@@ -81,7 +81,7 @@ export class Merge {
     }
   }
 
-  /** Decides about a batch of the rows that have waited until the file caught up. */
+  /** Resolves a batch of the rows that were deferred until the file caught up. */
   resolve(tables: ReadonlyMap<number, Table>): void {
     const file = this.#file;
     const sql = `DELETE FROM ${WAITING} WHERE rowid IN
@@ -91,7 +91,7 @@ export class Merge {
         const table = tables.get(row.object);
         if (table !== undefined) this.#resolve(table, row);
         else {
-          // The table is stopped. The row comes again when it is resumed.
+          // The table is stopped. The row will be copied again when the table is resumed.
           file.run(
             `DELETE FROM ${VERSIONS} WHERE slot = ? AND key = ? AND time = ?`,
             slot,
@@ -104,7 +104,7 @@ export class Merge {
     }
   }
 
-  /** Of two rows with the same unique value the newer one stays. All nodes decide alike. */
+  /** If two rows have the same unique value, keeps the newer. All nodes reach the same result. */
   #resolve(table: Table, row: Row): void {
     if (row.data === null || !isCurrent(table, row)) return;
     const cells = table.codec.decode(row.data);
@@ -120,14 +120,14 @@ export class Merge {
       this.#remove(table, row, cells);
     } catch (error) {
       if (!isRefusal(error)) throw error;
-      // Not deleted elsewhere: the node that changed the schema may still complete the row.
+      // Mark it deleted only here: the node that changed the schema may still send a valid row.
       const sql = `UPDATE ${VERSIONS} SET deleted = 1 WHERE slot = ? AND key = ?`;
       this.#file.run(sql, table.tracked.slot, row.key);
       table.report(cells, `refused: ${messageOf(error)}`);
     }
   }
 
-  /** The deletion beats only this version of the row, so a later write brings the row back. */
+  /** Deletes a row that lost a conflict. A later write still overrides this deletion. */
   #remove(
     table: Table,
     { key, time, hash }: Version & { readonly key: Key },
@@ -138,7 +138,7 @@ export class Merge {
     this.publish(table, { ...table.rowOf(key, null, time), hash: hash + 1 });
   }
 
-  /** A row whose writer did not know some columns yet keeps the values that they have here. */
+  /** Completes a row written under an older schema with the local values of the newer columns. */
   #completed(table: Table, row: Row): Row {
     const { revision, codec } = table;
     if (row.data === null || row.revision >= revision.number) return row;
@@ -154,7 +154,7 @@ export class Merge {
   }
 }
 
-/** False: the row violates a constraint. */
+/** Writes or deletes a row. Returns false if that violates a constraint. */
 function store(table: Table, { key, data }: Row): boolean {
   try {
     if (data === null) table.delete(key);
@@ -170,7 +170,7 @@ function isCurrent(table: Table, row: Row): boolean {
   return compareVersions(table.version(row.key) ?? NO_VERSION, row) === 0;
 }
 
-/** The row that the file had before it was replicated, if `row` differs and did not follow it. */
+/** Returns the local row that predates replication, if the received row conflicts with it. */
 function ownRow(table: Table, { key, time, data }: Row): readonly Cell[] | null {
   const cells = table.read(key);
   if (cells === null || (time !== UNKNOWN_TIME && table.version(key) !== null)) return null;

@@ -5,7 +5,7 @@ import type { AppFile } from '../file/app-file.ts';
 import { OUTBOX } from '../file/layout.ts';
 import { readRows, type Row, writeRow } from './row.ts';
 
-/** Rows and bytes that are handled at a time: they take some tens of milliseconds. */
+/** The size limits of a batch. Processing one takes a few tens of milliseconds. */
 export const BATCH = { rows: 5000, bytes: 2_097_152 } as const;
 
 /** A transaction with more bytes is sent in parts: nodes hold all of it in memory. */
@@ -18,7 +18,7 @@ const ZSTD = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
 /** Rows in the order in which they were written. */
 export interface Batch {
   readonly rows: readonly Row[];
-  /** Marks the batches of one sidecar, which need not apply them when they come back. */
+  /** Identifies the sending sidecar, so that it can skip its own rows when it receives them. */
   readonly sender: number;
   /** When the first row was written, in milliseconds since 1970. */
   readonly createdMs: number;
@@ -31,11 +31,11 @@ export interface Unit {
   readonly ids: readonly number[];
   readonly sender: number;
   readonly count: number;
-  /** It ends at a limit, maybe within a transaction. */
+  /** The unit was cut at a size limit, possibly in the middle of a transaction. */
   readonly isCut: boolean;
 }
 
-/** What the cluster has not acknowledged. After a crash some batches may be sent again. */
+/** Holds rows until the cluster acknowledges them. After a crash, batches may be sent again. */
 export class Outbox {
   readonly #file: AppFile;
   #acknowledged = 0;
@@ -44,14 +44,14 @@ export class Outbox {
     this.#file = file;
   }
 
-  /** How many rows wait, and when the oldest was written; 0 when there is none. */
+  /** The number of pending rows, and the time of the oldest (0 if there are none). */
   get backlog(): { readonly rows: number; readonly sinceMs: number } {
     const sql = `SELECT total(count), min(created_at) FROM ${OUTBOX} WHERE id > ?`;
     const [[rows, since] = []] = this.#file.all<unknown[]>(sql, this.#acknowledged);
     return { rows: Number(rows), sinceMs: Number(since) };
   }
 
-  /** Needs the write lock. */
+  /** Appends a batch. Needs the write lock. */
   add({ rows, sender, createdMs, isEnd }: Batch): void {
     const bytes = rows.reduce((writer, row) => writeRow(writer, row), new ByteWriter()).view();
     const packed = bytes.length < COMPRESSED_BYTES_MIN ? bytes : zstdCompressSync(bytes, ZSTD);
@@ -61,12 +61,12 @@ export class Outbox {
     this.#file.run(sql, id, sender, createdMs, rows.length, bytes.length, Number(isEnd), stored);
   }
 
-  /** No transaction continues after the last batch. Needs the write lock. */
+  /** Marks the last batch as the end of a transaction. Needs the write lock. */
   end(): void {
     this.#file.run(`UPDATE ${OUTBOX} SET is_end = 1 WHERE id = (SELECT max(id) FROM ${OUTBOX})`);
   }
 
-  /** Whole transactions of about one batch, or a single larger one; null: none is complete. */
+  /** Returns about one batch of whole transactions, or one larger one; null if none is complete. */
   next(rowsMax: number): Unit | null {
     const sql = `SELECT id, sender, count, size, is_end FROM ${OUTBOX} WHERE id > ?`;
     const ids: number[] = [];
@@ -92,12 +92,12 @@ export class Outbox {
         yield* readRows(bytes.length < size ? zstdDecompressSync(bytes) : bytes);
   }
 
-  /** The cluster has committed a unit. */
+  /** Records that the cluster has committed a unit. */
   acknowledge({ ids }: Unit): void {
     this.#acknowledged = ids.at(-1) ?? this.#acknowledged;
   }
 
-  /** Deletes what is acknowledged. Needs the write lock. */
+  /** Deletes the acknowledged batches. Needs the write lock. */
   trim(): void {
     this.#file.run(`DELETE FROM ${OUTBOX} WHERE id <= ?`, this.#acknowledged);
   }

@@ -3,7 +3,7 @@ import { QuorliteError } from '../../base/errors.ts';
 import { readCell, writeCell } from './cell.ts';
 import type { Version } from './version.ts';
 
-/** A primary key: a single integer as it is, any other one as encoded cells. */
+/** A primary key: a bigint for a single integer, otherwise the encoded cells. */
 export type Key = bigint | Uint8Array;
 
 /** One version of one row, as it travels between files. */
@@ -12,11 +12,11 @@ export interface Row extends Version {
   readonly object: number;
   readonly revision: number;
   readonly key: Key;
-  /** From `RowCodec.encode`; null: it is deleted. */
+  /** The values, encoded by `RowCodec.encode`; null if the row is deleted. */
   readonly data: Uint8Array | null;
 }
 
-/** varint object, varint revision, cell key, i64 time, u53 hash, cell data. */
+/** Writes a row as: varint object, varint revision, cell key, i64 time, u53 hash, cell data. */
 export function writeRow(writer: ByteWriter, row: Row): ByteWriter {
   writeCell(writer.varint(row.object).varint(row.revision), row.key);
   return writeCell(writer.i64(row.time).u53(row.hash), row.data);
@@ -40,12 +40,12 @@ export function readRows(bytes: Uint8Array): Row[] {
   return rows;
 }
 
-/** The error for bytes that no sidecar has written. */
+/** Creates the error for a row that cannot be decoded. */
 export function malformedRow(): QuorliteError {
   return new QuorliteError('corrupt', 'Cannot read a replicated row: it is malformed');
 }
 
-/** About how many bytes a row takes. */
+/** Estimates the size of a row in bytes. */
 export function sizeOf({ key, data }: Row): number {
   return 32 + (typeof key === 'bigint' ? 0 : key.length) + (data?.length ?? 0);
 }

@@ -10,7 +10,7 @@ import { type Key, type Row, sizeOf } from './row.ts';
 import type { Table } from './table.ts';
 import { UNKNOWN_TIME } from './version.ts';
 
-/** How far a scan is. Deleted rows come first, because others may have their unique values now. */
+/** The progress of a scan. Deletions come first, since other rows may reuse their unique values. */
 export interface ScanPosition {
   readonly phase: 'deleted' | 'present';
   readonly after: Key | null;
@@ -19,13 +19,13 @@ export interface ScanPosition {
 /** Where a scan begins. */
 export const SCAN_START: ScanPosition = { phase: 'deleted', after: null };
 
-/** A part of a scan. */
+/** The result of scanning one batch. */
 export interface Scanned {
   /** Rows that may have to be sent; `correct` decides. */
   readonly suspects: readonly Key[];
-  /** Rows whose primary key is NULL. */
+  /** The number of rows whose primary key is NULL. */
   readonly keyless: number;
-  /** Null: the scan is complete. */
+  /** Where to continue; null if the scan is complete. */
   readonly next: ScanPosition | null;
 }
 
@@ -62,8 +62,8 @@ export function scan(file: AppFile, table: Table, { phase, after }: ScanPosition
 }
 
 /**
- * Sends those of `keys` whose rows still differ from their versions. The change log is empty.
- * False: a row is missing, and nobody has confirmed that this is intended.
+ * Sends the rows in `keys` that still differ from their stored versions. The change log must be
+ * empty. Returns false if a row is missing and the operator has not confirmed its deletion.
  */
 export function correct(file: AppFile, table: Table, keys: readonly Key[], merge: Merge): boolean {
   const isWaiting = `SELECT 1 FROM ${WAITING} WHERE slot = ? AND key = ?`;
@@ -79,7 +79,7 @@ export function correct(file: AppFile, table: Table, keys: readonly Key[], merge
   return true;
 }
 
-/** Null: the cluster has the row as it is. */
+/** Returns the timestamp to send a row with; null if the row need not be sent. */
 function timeToSend(table: Table, { key, hash, data }: Row): bigint | null {
   const { needsResend, scanFrom } = table.tracked;
   const version = table.version(key);

@@ -11,7 +11,7 @@ import { RowCodec } from './codec.ts';
 import type { Key, Row } from './row.ts';
 import { hashOf, IS_NEWER, type Version } from './version.ts';
 
-/** The version that a file has of a row. */
+/** The version of a row as stored in this file. */
 export interface StoredVersion extends Version {
   readonly revision: number;
   readonly isDeleted: boolean;
@@ -73,7 +73,7 @@ export class Table {
     this.#file.prepare(this.#sql.put).get(...cells);
   }
 
-  /** Inserts a row and gives it back, or gives another row that has one of its unique values. */
+  /** Inserts and returns a row. On a unique conflict, returns the existing row instead. */
   insertOrFind(cells: readonly Cell[]): readonly Cell[] {
     return this.#file.all<Cell[]>(this.#sql.insertOrFind, ...cells)[0] ?? cells;
   }
@@ -89,7 +89,7 @@ export class Table {
     return { time, hash: Number(hash), revision: Number(revision), isDeleted: deleted === 1n };
   }
 
-  /** Stores the version of `row` if it wins over the stored one; says whether it does. */
+  /** Stores the version of `row` if it is newer than the stored one. Returns whether it was. */
   advance({ key, time, hash, revision, data }: Row): boolean {
     const upsert = this.#file.prepare(UPSERT_VERSION);
     return (
@@ -121,7 +121,7 @@ function statementsOf(file: AppFile, { name, columns, sql }: Revision) {
   const policy = /\bconflict\b/i.test(sql ?? '') ? 'OR ABORT' : '';
   const insert = `INSERT ${policy} INTO ${table} AS target (${names.join()})
     VALUES (${names.map((_, at) => cellParameter(at)).join()})`;
-  // Other keys are assigned too: 'a' may become 'A' where case does not count.
+  // Update key columns too, except a rowid: a case-insensitive key may change from 'a' to 'A'.
   const isRowid = names.length > 1 && hasRowidKey(file, name);
   const assigned = names.filter((one) => !isRowid || one !== keyNames[0]);
   return {

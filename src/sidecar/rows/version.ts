@@ -4,15 +4,16 @@
  */
 export interface Version {
   /**
-   * By a hybrid logical clock: milliseconds since 1970, then 10 bits that count writes, then 10
-   * bits that count corrections. A correction beats the version that it corrects, but no write.
+   * A hybrid logical timestamp: milliseconds since 1970, a 10-bit write counter, and a 10-bit
+   * correction counter. A correction wins over the version that it corrects, but not over a later
+   * write.
    */
   readonly time: bigint;
-  /** Of the encoded row, below 2^47; 0 for a deleted one. */
+  /** The 47-bit hash of the encoded row; 0 for a deleted row. */
   readonly hash: number;
 }
 
-/** The time of a row that was in its table before the triggers were. */
+/** The timestamp of a row that existed before the capture triggers were created. */
 export const UNKNOWN_TIME = 1n;
 
 /** An upsert with this condition keeps the winner. */
@@ -24,7 +25,7 @@ export function nextTime(clock: bigint, calendarMs: number): bigint {
   return physical > clock ? physical : (clock | 1023n) + 1n;
 }
 
-/** Milliseconds since 1970. */
+/** Converts a hybrid logical timestamp to milliseconds since 1970. */
 export function calendarOf(time: bigint): number {
   return Number(time >> 20n);
 }

@@ -11,7 +11,7 @@ import { captureSql, dropCapture, matchesKey, presentColumns, presentTables } fr
 
 /**
  * Brings the tracked objects, the triggers and the change log up to date with the schema of the
- * file. It needs the write lock, but no cluster. Gives the slots of tables that got new triggers:
+ * file. It needs the write lock, but no cluster. Returns the slots of tables that got new triggers:
  * the old ones may have missed changes.
  */
 export function followSchema(file: AppFile, patterns: TablePatterns): readonly number[] {
@@ -25,11 +25,11 @@ export function followSchema(file: AppFile, patterns: TablePatterns): readonly n
   const changed = pairs
     .filter(([one, now]) => now.kind === 'table' && one.capture !== before(now))
     .map(([one]) => ({ one, names: presentColumns(file, one.object.name) }));
-  // All are dropped first, because tables may have swapped their names.
+  // Drop all old triggers first, because tables may have swapped names.
   for (const { one } of changed) if (one.capture !== '') dropCapture(file, one.object.name);
   for (const [one, now] of pairs) one.object = now;
   for (const { one, names } of changed) {
-    // It has lost its triggers, so any row may have changed.
+    // The table has lost its triggers, so any row may have changed.
     if (names.length === 0) [one.scanFrom, one.missingRows] = [0, 'none'];
     if (one.object.sql !== null) capture(file, one, names);
   }
@@ -39,7 +39,7 @@ export function followSchema(file: AppFile, patterns: TablePatterns): readonly n
   return changed.map(({ one }) => one.slot);
 }
 
-/** Each tracked object with what it is now. New objects are tracked from here on. */
+/** Pairs each tracked object with its current definition, and starts tracking new objects. */
 function pairUp(file: AppFile, objects: readonly SchemaObject[]): [Tracked, SchemaObject][] {
   const isAwaited = (one: Tracked): boolean => one.object.sql === null && one.revision === 0;
   const all = loadTracked(file);
@@ -66,8 +66,9 @@ function pairUp(file: AppFile, objects: readonly SchemaObject[]): [Tracked, Sche
 }
 
 /**
- * A digest changes when its table needs new triggers, also for a trigger of the application: the
- * newest trigger fires first, and ours must log a row before another one can change it again.
+ * Returns a function that computes a table's digest, which changes when the capture triggers must
+ * be recreated. That includes a new application trigger: the newest trigger fires first, and ours
+ * must log a row before another trigger changes it.
  */
 function readDigests(file: AppFile): (table: SchemaObject) => string {
   // One query for all tables, because sqlite_schema has no index.
@@ -80,7 +81,7 @@ function readDigests(file: AppFile): (table: SchemaObject) => string {
   };
 }
 
-/** `names`: what the old columns are called now. */
+/** Creates a table's capture triggers. `names` are the current names of its previous columns. */
 function capture(file: AppFile, one: Tracked, names: readonly string[]): void {
   const { slot, columns: old } = one;
   const { name } = one.object;
@@ -116,7 +117,7 @@ function widenLog(file: AppFile, width: number): void {
     file.exec(`ALTER TABLE ${LOG} ADD COLUMN val_${at}`);
 }
 
-/** Gives logged rows the new columns. What the old triggers did not log is read from the table. */
+/** Converts logged rows to the new columns. Values that were not logged are read from the table. */
 function rewriteLog(file: AppFile, { slot, object, columns }: Tracked, sources: number[]): void {
   const logged = (at: number): string => `${PREFIX}.val_${(sources[at] ?? 0) + 1}`;
   const isRow = matchesKey(keyColumns(columns), (column) => logged(columns.indexOf(column)));

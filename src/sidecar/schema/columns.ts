@@ -3,9 +3,9 @@ import type { AppFile } from '../file/app-file.ts';
 /** A column that is not generated. */
 export interface Column {
   readonly name: string;
-  /** Its place in the primary key, from 1 on; 0: it is not in the key. */
+  /** The position in the primary key, starting at 1; 0 if the column is not in the key. */
   readonly keyPlace: number;
-  /** How the primary key compares it, in upper case. */
+  /** The column's collation in the primary key, in upper case. */
   readonly collation: string;
   /** How SQLite converts its values. INTEGER and NUMERIC convert in the same way. */
   readonly affinity: 'numeric' | 'real' | 'text' | 'none';

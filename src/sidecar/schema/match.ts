@@ -13,14 +13,14 @@ import {
   type Tracked,
 } from './tracked.ts';
 
-/** An object of the file beside the same object in the cluster. */
+/** A schema object of the file, paired with its revisions in the cluster. */
 export interface Match {
   readonly tracked: Tracked;
-  /** The cluster's revisions of it; empty: the cluster does not have it. */
+  /** The object's revisions in the cluster; empty if the cluster does not have the object. */
   readonly history: readonly Revision[];
-  /** Those that the file does not have yet. */
+  /** The revisions that the file has not applied yet. */
   readonly newer: readonly Revision[];
-  /** The application has changed it since the file and the cluster agreed. */
+  /** The application has changed the object since the file and the cluster last agreed. */
   readonly isChanged: boolean;
 }
 
@@ -68,7 +68,7 @@ export function match(
   return matches;
 }
 
-/** Notes that an object is as in `revision`, where its columns have the names `by`. */
+/** Records that an object matches `revision`. Columns are matched on the field that `by` names. */
 export function bind(tracked: Tracked, revision: Revision, by: 'name' | 'proposedAs'): void {
   const ids = new Map(revision.columns.map(({ name, id }) => [foldName(name), id]));
   tracked.columns = tracked.columns.map((column) => {
@@ -79,7 +79,7 @@ export function bind(tracked: Tracked, revision: Revision, by: 'name' | 'propose
   tracked.proposed = null;
 }
 
-/** Notes that the cluster does not know an object. */
+/** Marks an object as unknown to the cluster. */
 export function unbind(tracked: Tracked): Tracked {
   tracked.revision = 0;
   tracked.scanFrom = 0;

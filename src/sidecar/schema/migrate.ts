@@ -25,7 +25,7 @@ export function fillIndex(file: AppFile, { kind, name, sql }: SchemaObject): voi
   file.attempt(() => file.exec(`INSERT INTO ${quoted(name)} (${quoted(name)}) VALUES ('rebuild')`));
 }
 
-/** Gives a table and its columns the names that they have in `target`. */
+/** Renames a table and its columns to match `target`. */
 export function rename(file: AppFile, { object, columns }: Tracked, target: Revision): void {
   const alter = `ALTER TABLE ${quoted(target.name)}`;
   if (foldName(object.name) !== foldName(target.name))
@@ -36,13 +36,13 @@ export function rename(file: AppFile, { object, columns }: Tracked, target: Revi
     const isInTheWay = id > 0 && taker !== undefined && taker.id !== id;
     return (to ?? name) !== name || isInTheWay ? [{ name, to, spare: `${PREFIX}${at}` }] : [];
   });
-  // In two steps, because a column may take the name of another one.
+  // Rename in two steps, because a column may take the name of another one.
   for (const { name, spare } of moved) file.exec(`${alter} RENAME ${quoted(name)} TO ${spare}`);
   for (const { to, spare } of moved)
     if (to !== null) file.exec(`${alter} RENAME ${spare} TO ${quoted(to)}`);
 }
 
-/** Makes a renamed table equal to `target`: by adding columns where that is enough. */
+/** Alters a table to match `target`: adds columns if that is enough, otherwise rebuilds it. */
 export function reshape(file: AppFile, target: Revision): void {
   const sql = target.sql ?? '';
   const select = `SELECT sql FROM sqlite_schema WHERE type = 'table' AND name = ? COLLATE NOCASE`;
@@ -56,7 +56,7 @@ export function reshape(file: AppFile, target: Revision): void {
   if (!isSameSql(present(), sql)) rebuild(file, target, 'ABORT');
 }
 
-/** Creates a table again as `target`, with its rows. `IGNORE` leaves out those that do not fit. */
+/** Recreates a table as `target` and copies its rows. `IGNORE` skips rows that are now invalid. */
 export function rebuild(file: AppFile, target: Revision, policy: 'ABORT' | 'IGNORE'): void {
   const table = quoted(target.name);
   const attached = file.all<[string]>(
@@ -96,7 +96,7 @@ export function rebuild(file: AppFile, target: Revision, policy: 'ABORT' | 'IGNO
   }
 }
 
-/** The counter of AUTOINCREMENT. */
+/** Reads a table's AUTOINCREMENT counter; null if it has none. */
 function readSequence(file: AppFile, table: string): bigint | null {
   if (file.number(`SELECT 1 FROM sqlite_schema WHERE name = 'sqlite_sequence'`) === 0) return null;
   const [row] = file.all<[bigint]>('SELECT seq FROM sqlite_sequence WHERE name = ?', table);

@@ -12,13 +12,13 @@ export interface SchemaObject {
   readonly name: string;
   /** The table of an index or trigger; for other kinds, `name`. */
   readonly table: string;
-  /** The statement that creates it; null: it was dropped. */
+  /** The statement that creates the object; null if the object was dropped. */
   readonly sql: string | null;
 }
 
 /** Which tables are replicated. In a pattern, `*` is any text and `?` any character. */
 export interface TablePatterns {
-  /** Empty: all tables. */
+  /** The tables to replicate; empty means all. */
   readonly include: readonly string[];
   readonly exclude: readonly string[];
 }
@@ -33,7 +33,7 @@ export function isIncluded({ table }: SchemaObject, { include, exclude }: TableP
   return (include.length === 0 || include.some(matches)) && !exclude.some(matches);
 }
 
-/** What identifies an object within one schema. */
+/** Returns a key that identifies an object within one schema. */
 export function idOf({ kind, name }: Pick<SchemaObject, 'kind' | 'name'>): string {
   return `${kind} ${foldName(name)}`;
 }
@@ -45,7 +45,7 @@ export function hasData({ kind }: SchemaObject): boolean {
 
 /** The application's objects, without those of SQLite, of virtual tables and of the sidecar. */
 export function readObjects(file: AppFile): readonly SchemaObject[] {
-  // SQLite cannot tell the shadow tables of a module that it does not have, so their names count.
+  // SQLite cannot recognize the shadow tables of a missing module, so match them by name.
   const sql = `
     WITH foreign_table AS MATERIALIZED (
       SELECT name || '_' AS prefix FROM sqlite_schema WHERE type = 'table' AND rootpage = 0

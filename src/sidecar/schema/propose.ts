@@ -8,11 +8,11 @@ import { saveTracked, type Tracked } from './tracked.ts';
 /** A local change of the schema. */
 export interface LocalChange {
   readonly tracked: Tracked;
-  /** The revisions that the cluster has of the object; empty: it is new. */
+  /** The object's revisions in the cluster; empty if the object is new. */
   readonly history: readonly Revision[];
 }
 
-/** The revisions that follow the cluster's first `count`, for local changes. */
+/** Creates revisions for local changes, numbered after the cluster's `count` revisions. */
 export function propose(file: AppFile, changes: readonly LocalChange[], count: number): Revision[] {
   const proposals: Revision[] = [];
   const next = (): number => count + proposals.length + 1;
@@ -20,7 +20,7 @@ export function propose(file: AppFile, changes: readonly LocalChange[], count: n
     const { tracked, history } = change;
     const latest = history.at(-1);
     if (latest !== undefined && needsReplacing(file, change)) {
-      // Once it is dropped, the local object is proposed as a new one.
+      // Propose a drop first. The local object is then proposed as a new one.
       proposals.push({ ...latest, number: next(), sql: null });
       continue;
     }
@@ -67,7 +67,7 @@ function columnsOf(file: AppFile, { tracked, history }: LocalChange): readonly S
   });
 }
 
-/** Null also when it cannot be computed here: then the rows carry the value. */
+/** Evaluates a column's default. Returns null if that fails; rows then carry the value. */
 function defaultOf(file: AppFile, table: string, column: string): Cell {
   const select = 'SELECT dflt_value FROM pragma_table_info(?) WHERE name = ?';
   const expression = file.all<[string | null]>(select, table, column)[0]?.[0] ?? 'NULL';

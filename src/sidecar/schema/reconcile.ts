@@ -13,9 +13,9 @@ import type { Revision } from './revision.ts';
 import { forget, loadTracked, markIncomplete, saveTracked, type Tracked } from './tracked.ts';
 
 /**
- * Compares each object with the last revision on which the file and the cluster agreed. What only
- * the cluster has changed is applied to the file. What only the application has changed is
- * proposed. An object that both have changed in different ways is stopped.
+ * Compares each object with the last revision on which the file and the cluster agreed. Changes
+ * made only in the cluster are applied to the file. Changes made only by the application are
+ * proposed to the cluster. If both changed an object differently, its replication stops.
  *
  * One instance makes one comparison, within one write transaction.
  */
@@ -24,7 +24,7 @@ export class Reconciliation {
   readonly recaptured: Set<number> = new Set();
   /** Slots of tables whose rows are to be taken from the cluster again. */
   readonly restored: Set<number> = new Set();
-  /** Why revisions could not be applied, by slot. They may be, once rows have changed. */
+  /** Why revisions could not be applied, by slot. A retry may succeed after rows have changed. */
   readonly failures: Map<number, string> = new Map();
   readonly #file: AppFile;
   readonly #revisions: readonly Revision[];
@@ -38,7 +38,7 @@ export class Reconciliation {
     this.#resume = file.get('resume');
   }
 
-  /** Gives the revisions to propose. After that, the schemas have to be compared again. */
+  /** Returns the revisions to propose. After proposing them, compare the schemas again. */
   run(): readonly Revision[] {
     let matches = this.#match();
     const blocked = stoppedTables(matches);
@@ -103,7 +103,7 @@ export class Reconciliation {
 
   #apply(wanted: readonly Match[]): void {
     const file = this.#file;
-    // Old indexes and triggers go first: they may need columns that are about to be dropped.
+    // Drop old indexes and triggers first: they may use columns that are about to be dropped.
     const others = wanted.filter(({ tracked }) => !hasData(tracked.object));
     const old = new Map(others.map(({ tracked }) => [tracked.slot, tracked.object]));
     const existing = [...old.values()].filter(({ sql }) => sql !== null);
@@ -121,9 +121,9 @@ export class Reconciliation {
       const failure = file.attempt(() => this.#migrate(slot, target));
       if (failure !== null) this.failures.set(slot, failure);
     }
-    // Views go last: SQLite renames nothing while one view lacks another.
+    // Drop views last: SQLite rejects any rename while a view refers to a missing view.
     for (const object of existing) if (object.kind === 'view') file.exec(dropSql(object));
-    // A dropped view takes its triggers along, and a table that is restored has lost them before.
+    // Dropped views and restored tables have lost their triggers, which must be recreated.
     const parents = new Set(
       wanted
         .filter(({ tracked }) => tracked.object.kind === 'view' || this.restored.has(tracked.slot))
@@ -174,7 +174,7 @@ export class Reconciliation {
     const hasOtherKey = isForced && keyOf(before.columns) !== keyOf(target.columns);
     if (exists && target.sql !== null && target.kind === 'table' && !hasOtherKey) {
       rename(file, before, target);
-      // The change log learns the new names from the triggers, and a rebuild drops those.
+      // Read the new column names from the triggers now, because a rebuild drops the triggers.
       this.#follow();
       if (isForced) rebuild(file, target, 'IGNORE');
       else reshape(file, target);
@@ -184,7 +184,7 @@ export class Reconciliation {
       create(file, target);
       const { kind, name, table, sql } = target;
       saveTracked(file, { ...this.#tracked(slot), object: { kind, name, table, sql } });
-      // A new table needs no more: the next match finds it equal to the cluster's.
+      // A new table is done: the next comparison finds it equal to the cluster's.
       if (before.revision === 0 && !isForced) return;
     }
     this.#follow();
@@ -218,7 +218,7 @@ function stoppedTables(matches: readonly Match[]): Set<string> {
   return new Set(stopped.map(({ tracked }) => foldName(tracked.object.name)));
 }
 
-/** Indexes and triggers wait for their table. `user_version` describes all tables. */
+/** Whether an object depends on a stopped table. `user_version` depends on all tables. */
 function waitsFor(stopped: ReadonlySet<string>, { tracked: { object } }: Match): boolean {
   return object.kind === 'pragma' ? stopped.size > 0 : stopped.has(foldName(object.table));
 }

@@ -12,7 +12,7 @@ export interface SharedColumn extends Column {
 
 /** One definition of one object. The cluster's schema is a list of revisions that only grows. */
 export interface Revision extends SchemaObject {
-  /** Its place in the list, from 1 on. */
+  /** The position in the list of revisions, starting at 1. */
   readonly number: number;
   /** The id of the object: the number of its first revision. */
   readonly object: number;
@@ -24,17 +24,17 @@ export function latestOf(revisions: readonly Revision[]): ReadonlyMap<number, Re
   return new Map(revisions.map((revision) => [revision.object, revision]));
 }
 
-/** Equal for two definitions of a table when their rows have the same keys; empty: no key. */
+/** Returns a string that is equal for compatible primary keys; empty if there is no key. */
 export function keySignature(columns: readonly SharedColumn[]): string {
   return keyColumns(columns)
     .map(({ id, collation, affinity }) => `${id} ${collation} ${affinity}`)
     .join();
 }
 
-/** The version of the shared tables and of all that is in them. A higher one is refused. */
+/** The format version of the shard tables and their contents. A higher version is rejected. */
 const FORMAT = 1;
 
-/** All that a definition may be. It cannot attach other files, for example. */
+/** The statements allowed as a definition. This excludes ATTACH, for example. */
 const DEFINITION =
   /^CREATE (?:(?:VIRTUAL )?TABLE|(?:UNIQUE )?INDEX|VIEW|TRIGGER) |^PRAGMA user_version = -?\d+$/;
 

@@ -6,24 +6,24 @@ import type { SchemaObject } from './objects.ts';
 
 /** A column of a table in this file. */
 export interface TrackedColumn extends Column {
-  /** Its id in the cluster; 0: it has none yet. */
+  /** The column's id in the cluster; 0 if it has none yet. */
   readonly id: number;
-  /** Its name in `Tracked.proposed`; null: it is not in there. */
+  /** The column's name in `Tracked.proposed`; null if the proposal does not include it. */
   readonly proposedAs: string | null;
 }
 
-/** What the sidecar remembers of an object in this file. */
+/** The sidecar's stored state for one schema object in this file. */
 export interface Tracked {
   readonly slot: number;
   /** The object as it was last seen. */
   object: SchemaObject;
-  /** In the order of the change log. They remain when the table is dropped. */
+  /** The columns, in change log order. They are kept when the table is dropped. */
   columns: readonly TrackedColumn[];
   /** A digest of the capture triggers and of the schema for which they were made. */
   capture: string;
   /** The last revision on which the file and the cluster agreed; 0: none. */
   revision: number;
-  /** What was last proposed, to follow revision `after`. The object may have changed since. */
+  /** The definition last proposed, on top of revision `after`. It may be out of date. */
   proposed: { readonly sql: string | null; readonly after: number } | null;
   /** A scan skips rows of older revisions: the node that changed the table sends those again. */
   scanFrom: number;
@@ -33,7 +33,7 @@ export interface Tracked {
   needsResend: boolean;
   /** Rows that are gone without a logged delete. Other nodes delete them once confirmed. */
   missingRows: 'none' | 'found' | 'confirmed';
-  /** Why it is not replicated; null: it is. */
+  /** Why replication of the object is stopped; null if it is not stopped. */
   stopped: string | null;
 }
 
@@ -43,7 +43,7 @@ export function loadTracked(file: AppFile): Tracked[] {
   return rows.map(([state]) => JSON.parse(state) as Tracked);
 }
 
-/** Stores one. Needs the write lock. */
+/** Saves a tracked object. Needs the write lock. */
 export function saveTracked(file: AppFile, tracked: Tracked): void {
   const sql = `INSERT INTO ${OBJECTS} VALUES (?, ?)
     ON CONFLICT DO UPDATE SET state = excluded.state WHERE state != excluded.state`;

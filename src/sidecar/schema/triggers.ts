@@ -53,14 +53,14 @@ export function dropCapture(file: AppFile, name: string): void {
   file.exec(`DROP VIEW IF EXISTS ${quoted(log)}; DROP TABLE IF EXISTS ${replacedTable(name)}`);
 }
 
-/** Gives the present name of a captured table. ALTER TABLE … RENAME writes it into the triggers. */
+/** Maps a captured table to its current name, which ALTER TABLE … RENAME writes into triggers. */
 export function presentTables(file: AppFile): (name: string) => string {
   const select = `SELECT name, tbl_name FROM sqlite_schema WHERE type = 'trigger'`;
   const tables = new Map(file.all<[string, string]>(select));
   return (name) => tables.get(`${logNameOf(name)}_on_insert`) ?? name;
 }
 
-/** The present names of a captured table's columns, in lower case; empty: its triggers are gone. */
+/** The current column names of a captured table, in lower case; empty if its triggers are gone. */
 export function presentColumns(file: AppFile, name: string): readonly string[] {
   const select = `SELECT sql FROM sqlite_schema WHERE type = 'trigger' AND name = ?`;
   const [row] = file.all<[string]>(select, `${logNameOf(name)}_on_insert`);
@@ -151,7 +151,7 @@ function uniqueConditions(file: AppFile, table: string, names: ReadonlySet<strin
   });
 }
 
-/** An expression without the names of tables before its columns. */
+/** Removes the table qualifiers from the columns in an expression. */
 function unqualified(expression: string): string {
   return tokensIn(expression).reduceRight((text, token, at, all) => {
     const [dot, column] = [all[at + 1], all[at + 2]];
