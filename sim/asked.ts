@@ -1,4 +1,4 @@
-/** Operations as work: each travels as the text of a statement, for the leader's machine. */
+/** Encodes workload operations as `Work`, with JSON in place of a statement's SQL text. */
 import type { Work } from '../src/command/command.ts';
 import type { Op } from './model.ts';
 import { hashText } from './random.ts';
@@ -6,11 +6,11 @@ import { hashText } from './random.ts';
 /** One request of a transaction. */
 export interface Step {
   readonly texts: readonly string[];
-  /** What the transaction does, when this is its last request. */
+  /** The operation of the whole transaction; set only in its last request. */
   readonly op: Op | null;
 }
 
-/** A request of its own. */
+/** Encodes an operation as a standalone request. */
 export function workOfOp(op: Op): Work {
   return workOf(op, true);
 }
@@ -19,7 +19,7 @@ export function workOfStep(step: Step): Work {
   return workOf(step, false);
 }
 
-/** What a client asked for; the product itself ends a transaction that nobody goes on with. */
+/** Decodes a request. A plain ROLLBACK comes from the node, which ends abandoned transactions. */
 export function askedOf({ statements }: Work): Op | Step {
   const text = statements[0]?.sql ?? 'null';
   return text === 'ROLLBACK' ? { texts: [text], op: null } : (JSON.parse(text) as Op | Step);

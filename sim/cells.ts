@@ -1,24 +1,24 @@
 import type { Cells } from './model.ts';
 
-/** Values that cells were given, in order. */
+/** Assignments to cells, in order. */
 export type Changes = readonly (readonly [cell: string, value: number])[];
 
-/** The cells as they were at one moment, whatever is committed since. */
+/** A snapshot of the cells, unaffected by later commits. */
 export interface CellsView {
   get(cell: string): number | undefined;
-  /** It is not read any more. */
+  /** Releases the snapshot. */
   release(): void;
 }
 
-/** Cells in versions: what is committed, what readers still see, what only the leader sees. */
+/** Multi-version cells: committed values, reader snapshots, and the leader's uncommitted values. */
 export class VersionedCells {
   readonly #committed: Map<string, number>;
-  /** Values newer than what is committed. */
+  /** The values written by commands, which may not be committed yet. */
   readonly #newest = new Map<string, number>();
-  /** For each reader, what it sees of cells that were changed since it began. */
+  /** For each reader, the old values of the cells that changed since its snapshot. */
   readonly #readers = new Set<Map<string, number | undefined>>();
   #changes: [string, number][] = [];
-  /** What commands run on. */
+  /** The view that commands read and write, including uncommitted values. */
   readonly newest: Cells = {
     get: (cell) => this.#newest.get(cell) ?? this.#committed.get(cell),
     set: (cell, value) => {
@@ -31,22 +31,22 @@ export class VersionedCells {
     this.#committed = committed;
   }
 
-  /** What is committed. */
+  /** The committed values. */
   get committed(): ReadonlyMap<string, number> {
     return this.#committed;
   }
 
-  /** The same with what is not. */
+  /** The newest values, including uncommitted ones. */
   get all(): ReadonlyMap<string, number> {
     return new Map([...this.#committed, ...this.#newest]);
   }
 
-  /** Something was changed since `takeChanges`. */
+  /** Whether a cell has changed since the last `takeChanges`. */
   get hasChanges(): boolean {
     return this.#changes.length > 0;
   }
 
-  /** What was changed in `newest` since the last call. */
+  /** Returns the changes made through `newest` since the last call. */
   takeChanges(): Changes {
     const changes = this.#changes;
     this.#changes = [];
@@ -59,7 +59,7 @@ export class VersionedCells {
     this.#changes = [];
   }
 
-  /** These changes are committed: readers that begin from now on see them. */
+  /** Commits changes. Only snapshots opened afterwards see them. */
   commit(changes: Changes): void {
     for (const [cell, value] of changes) {
       for (const before of this.#readers) {
@@ -69,7 +69,7 @@ export class VersionedCells {
     }
   }
 
-  /** Begins to read what is committed now. */
+  /** Opens a snapshot of the committed values. */
   view(): CellsView {
     const before = new Map<string, number | undefined>();
     this.#readers.add(before);

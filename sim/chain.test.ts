@@ -59,7 +59,7 @@ test('the checker finds stale reads when one clock runs at half speed', () => {
   assert.ok(plans.some((plan) => run(plan).failure?.invariant === 'I21'));
 });
 
-test('the first seeds with a chain hold', () => {
+test('the first seeds with a chain violate no invariant', () => {
   const wishes = { protocol: 'chain', safetyMs: 10_000 } as const;
   assert.ok(expectHolds(seeds(4, (seed) => drawPlan(seed, wishes))).versionQueries > 0);
 });

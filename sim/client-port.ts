@@ -1,4 +1,4 @@
-/** What a client reaches on a node: the product's own write and read paths, without a protocol. */
+/** The client interface of a simulated node: the real read and write paths, without a protocol. */
 import { must } from '../src/base/assert.ts';
 import { decodeText, encodeText } from '../src/base/bytes.ts';
 import type { Clock } from '../src/base/clock.ts';
@@ -32,9 +32,9 @@ export interface Request {
   readonly op: Op;
   readonly level: Level;
   readonly timeoutMs: number;
-  /** Of a write that may be sent several times; null: it may not. */
+  /** The idempotency key of a write that may be retried; otherwise null. */
   readonly key: RequestKey | null;
-  /** For stale reads: refuse when no leader was heard for this long; 0 is no bound. */
+  /** A stale read fails if the last leader contact is older than this; 0 means no limit. */
   readonly freshnessMs: number;
 }
 
@@ -44,7 +44,7 @@ export type Answer =
       readonly ok: true;
       readonly result: OpResult;
       readonly index: Index;
-      /** Number of the execution that gave the result; 0 for a read. */
+      /** The serial number of the execution that produced the result; 0 for a read. */
       readonly serial: number;
       readonly here: boolean;
     }
@@ -57,7 +57,7 @@ export interface ClientPort {
   verify(request: VerifyRequest, settle: Settle<Verified>): void;
 }
 
-/** What a client port is made of. */
+/** The dependencies of a client port. */
 interface Parts {
   readonly seat: Seat;
   readonly replica: Replica;
@@ -71,7 +71,7 @@ interface Parts {
   readonly kind: MachineKind;
 }
 
-/** Puts the product's write and read paths on a replica. */
+/** Connects the production read and write paths to a replica. */
 export function makeClientPort(parts: Parts): ClientPort {
   const { seat, replica, calls, clock, machine, executions, setup, random, kind } = parts;
   const { id, group } = seat;
@@ -136,15 +136,15 @@ export function makeClientPort(parts: Parts): ClientPort {
   };
 }
 
-/** Of transactions over several requests. */
+/** Time limits for transactions that span several requests. */
 const LIMITS: TransactionLimits = { idleMs: 200, totalMs: 1000 };
 
-/** What a reader says, and the term of its node when it began. */
+/** The result of a read, with the node's term when the read started. */
 interface Said extends Answered {
   readonly term: Term;
 }
 
-/** Answers reads, and tells the invariants of each that this node answers from its own state. */
+/** Creates the read path. Each read served from local state is reported to the invariants. */
 function makeReading(parts: Parts, questions: Questions): Reading {
   const { seat, replica, clock, machine, setup, random } = parts;
   const { watch } = seat.group;

@@ -5,17 +5,17 @@ import type { Life } from './life.ts';
 /** How long a turn of the event loop takes. */
 const TURN_MS = 0.02;
 
-/** The shortest timer, as Node's. */
+/** The minimum timer delay, as in Node.js. */
 const TIMER_MS_MIN = 1;
 
-/** The calendar at the start of every run: 2026-01-01. */
+/** The wall-clock time at the start of every run: 2026-01-01. */
 const CALENDAR_START_MS = 1_767_225_600_000;
 
-/** The oscillator and calendar of one machine; outlives its processes. */
+/** The monotonic clock and wall clock of one machine. They survive process restarts. */
 export class MachineClock {
-  /** Seconds this machine counts in one true second. */
+  /** The clock's speed relative to global simulation time. */
   rate = 1;
-  /** What its calendar is ahead of the truth. */
+  /** How far the wall clock is ahead of the correct time. */
   calendarAheadMs = 0;
   #trueAt = 0;
   #shownAt: number;
@@ -25,20 +25,20 @@ export class MachineClock {
     this.#shownAt = shownAt;
   }
 
-  /** From the true time `at` on this clock runs at `rate`. */
+  /** Sets the clock's speed, starting at global time `at`. */
   setRate(at: number, rate: number): void {
     this.#shownAt = this.shown(at);
     this.#trueAt = at;
     this.rate = rate;
   }
 
-  /** What the monotonic clock shows at the true time `at`. */
+  /** Returns the monotonic clock's reading at global time `at`. */
   shown(at: number): number {
     return this.#shownAt + (at - this.#trueAt) * this.rate;
   }
 }
 
-/** The clock of one life of a process: `src/host/system.ts` is the real twin. */
+/** The clock of one simulated process. The real implementation is in `src/host/system.ts`. */
 export class SimulatedClock implements Clock {
   readonly #events: Events;
   readonly #life: Life;
@@ -77,7 +77,7 @@ export class SimulatedClock implements Clock {
     this.#events.at(this.#life.time + TURN_MS, this.#life, run, 'timer');
   }
 
-  /** Every event here is a turn of its own: there is nothing to be before. */
+  /** Same as `defer`, because every simulated event runs in its own event loop turn. */
   soon(run: () => void): void {
     this.defer(run);
   }

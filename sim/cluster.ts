@@ -16,10 +16,10 @@ import { Trace } from './trace.ts';
 import { Violation } from './watch.ts';
 import { Weather } from './weather.ts';
 
-/** How long a supervisor waits before it starts a process again that ended by itself. */
+/** How long the simulated supervisor waits before restarting a process that exited. */
 const RESTART_MS = 700;
 
-/** Starts in a row that may fail while nothing is wrong with the disk. */
+/** The limit on consecutive failed starts while the disk is healthy. */
 const FAILED_STARTS_MAX = 3;
 
 /** A cluster in a simulated world. */
@@ -32,7 +32,7 @@ export class Cluster {
   readonly coverage: Coverage = noCoverage();
   readonly network: Network;
   readonly nodes: readonly SimulatedNode[];
-  /** The main group first. */
+  /** The replication groups, starting with the main group. */
   readonly groups: readonly SimulatedGroup[];
   readonly main: SimulatedGroup;
   readonly #failedStarts = new Map<number, number>();
@@ -92,7 +92,7 @@ export class Cluster {
     this.trail.add({ at: this.events.now, node, sign, detail });
   };
 
-  /** Starts a node's process, now or, as supervisors do, again when it does not come up. */
+  /** Starts a node's process, unless it is running or retired. A failed start is retried later. */
   boot(node: SimulatedNode): void {
     if (node.life === null && !node.retired) node.start();
   }
@@ -103,7 +103,7 @@ export class Cluster {
     });
   }
 
-  /** Whether a fault beyond crashes touched a disk. */
+  /** Whether any disk was corrupted by a fault other than a crash. */
   get isSpoiled(): boolean {
     return this.coverage.pagesDamaged > 0 || this.nodes.some(({ watched }) => watched.tainted);
   }
@@ -129,13 +129,13 @@ export class Cluster {
     const failures = (this.#failedStarts.get(node.number) ?? 0) + 1;
     this.#failedStarts.set(node.number, failures);
     const { full } = node.disk.condition;
-    // Several EIOs of the plan may meet several starts; nothing else may stop one.
+    // Injected I/O errors can fail several starts in a row, so they get a higher limit.
     const failuresMax = code === 'disk' ? 4 * FAILED_STARTS_MAX : FAILED_STARTS_MAX;
     if (node.watched.tainted) node.retired = true;
     else if (failures >= failuresMax && !full) {
       throw new Violation(
         'L1',
-        `${node.id} does not start after crashes alone: ${code}: ${message}`,
+        `${node.id} does not start although its disk is not corrupted: ${code}: ${message}`,
       );
     } else this.bootLater(node, RESTART_MS);
   }

@@ -1,4 +1,4 @@
-/** What happened at least once in some run, or the runs prove nothing about it. */
+/** Coverage counters. Each event must occur in some run; otherwise it has not been tested. */
 export const COUNTERS = [
   'elections',
   'preVotesRefused',
@@ -47,20 +47,20 @@ export const COUNTERS = [
   'removalsAcknowledged',
 ] as const;
 
-/** What only happens with SQLite: the model executes every request that comes. */
+/** Events that occur only with SQLite. The model state machine does not deduplicate requests. */
 export const SQLITE_ONLY: ReadonlySet<Counter> = new Set<Counter>(['repeatedWrites']);
 
-/** What only happens with a chain, and what never does. */
+/** Events that occur only with chain replication, and only with Raft. */
 export const CHAIN_ONLY: readonly Counter[] = ['versionQueries', 'removalsAcknowledged'];
 export const RAFT_ONLY: readonly Counter[] = ['groupsAsleep', 'witnessTransfers'];
 
 /** The name of a counter. */
 export type Counter = (typeof COUNTERS)[number];
 
-/** How often each thing happened. */
+/** How often each counted event occurred. */
 export type Coverage = { [name in Counter]: number };
 
-/** All zero. */
+/** Returns a coverage record with all counters at zero. */
 export function noCoverage(): Coverage {
   return Object.fromEntries(COUNTERS.map((name) => [name, 0])) as Coverage;
 }

@@ -1,8 +1,8 @@
-/** Pages on disk that are not what was written, and operators who compare all nodes. */
+/** Simulates corrupted database pages, and an operator who verifies that all nodes match. */
 import type { Cluster } from './cluster.ts';
 import type { SimulatedNode } from './node.ts';
 
-/** Turns over a bit in the database of a node that can get a copy from others. */
+/** Flips a bit in the database of a node that can recover from another node's snapshot. */
 export function damagePage(cluster: Cluster, node: SimulatedNode): void {
   const config = cluster.leader()?.watched.core?.config;
   if (config === undefined || !config.voters.includes(node.id)) return;
@@ -16,12 +16,12 @@ export function damagePage(cluster: Cluster, node: SimulatedNode): void {
   seat.machine?.forgetPages();
 }
 
-/** Compares all nodes through one of them, and holds what it says against the truth. */
+/** Runs a cluster verification through `node`, and checks the result against the known state. */
 export function verify(cluster: Cluster, node: SimulatedNode | null, timeoutMs: number): void {
   const client = node?.client ?? null;
   if (node === null || client === null) return;
   const full = cluster.coverage.verifications % 2 === 0;
-  // In between it may have been repaired, have answered, and have died.
+  // Detect a node that was repaired, responded and crashed again during the verification.
   const stateOf = ({ watched }: SimulatedNode): string => `${watched.life}/${watched.replaced}`;
   const before = new Map(cluster.nodes.map((one) => [one.id, stateOf(one)]));
   const down = cluster.nodes.filter(isSilent);
@@ -42,7 +42,7 @@ export function verify(cluster: Cluster, node: SimulatedNode | null, timeoutMs: 
   );
 }
 
-/** Whether a node cannot say what it holds. */
+/** Whether a node is down or damaged, and therefore cannot report its state. */
 function isSilent({ life, watched }: SimulatedNode): boolean {
   return life === null || watched.damaged;
 }

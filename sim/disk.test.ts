@@ -24,7 +24,7 @@ function bench(seed: number): Bench {
   return { events, machine, life: new Life(events, 0, 0) };
 }
 
-test('what was synced and named survives every power loss', () => {
+test('a synced file in a synced directory survives every power loss', () => {
   for (let seed = 0; seed < 50; seed++) {
     const { events, machine, life } = bench(seed);
     const disk = machine.mount(life);
@@ -40,7 +40,7 @@ test('what was synced and named survives every power loss', () => {
   }
 });
 
-test('what was not synced is lost whole, kept whole, or torn at sectors, by the seed', () => {
+test('unsynced data is lost, kept or torn at sectors, depending on the seed', () => {
   const outcomes = new Set<string>();
   for (let seed = 0; seed < 200; seed++) {
     const { events, machine, life } = bench(seed);
@@ -64,7 +64,7 @@ test('what was not synced is lost whole, kept whole, or torn at sectors, by the 
   );
 });
 
-test('a sync that is under way when the power goes promises nothing', () => {
+test('a sync interrupted by a power loss guarantees nothing', () => {
   let kept = 0;
   for (let seed = 0; seed < 100; seed++) {
     const { events, machine, life } = bench(seed);
@@ -81,7 +81,7 @@ test('a sync that is under way when the power goes promises nothing', () => {
   assert.ok(kept > 5 && kept < 95, `${kept} of 100`);
 });
 
-/** What a power loss leaves when a slow sync is under way and a quick, later one is over. */
+/** Cuts the power after a fast sync has completed while an earlier, slow one is still running. */
 function overtaken(
   seed: number,
   named: 'before' | 'by it',
@@ -102,7 +102,7 @@ function overtaken(
   return after.exists('/data/file') ? after.readAll('/data/file') : null;
 }
 
-test('a sync of a directory that is over counts, though an older one is under way', () => {
+test('a completed directory sync is durable while an older one is still running', () => {
   for (let seed = 0; seed < 20; seed++) {
     const found = overtaken(seed, 'by it', (disk, file, how) => {
       if (how === 'soon') {
@@ -116,7 +116,7 @@ test('a sync of a directory that is over counts, though an older one is under wa
   }
 });
 
-test('a sync of a file that is over counts, though an older one is under way', () => {
+test('a completed file sync is durable while an older one is still running', () => {
   for (let seed = 0; seed < 20; seed++) {
     const found = overtaken(seed, 'before', (_disk, file, how) => {
       if (how === 'soon') file.syncSoon(() => assert.fail('the process died before'));
@@ -150,7 +150,7 @@ test('after a failed sync the next one succeeds with the data lost, as on Linux'
   void events;
 });
 
-test('what a disk lost is missed after the next power loss, though no write was under way', () => {
+test('a lost write shows after the next power loss, even if the file is clean', () => {
   for (const how of ['lost', 'misdirected'] as const) {
     const { events, machine, life } = bench(5);
     const disk = machine.mount(life);
@@ -172,7 +172,7 @@ test('what a disk lost is missed after the next power loss, though no write was 
   }
 });
 
-test('a directory is there after a power loss if its process had come so far', () => {
+test('a directory survives a power loss only if it was created before it', () => {
   for (const came of [true, false]) {
     const { events, machine, life } = bench(1);
     const disk = machine.mount(life);

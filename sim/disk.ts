@@ -1,10 +1,10 @@
 /**
- * The simulated disk. A machine's disk outlives its processes; each process sees it through a
- * `Disk` of its own, whose calls take that process's time.
+ * The simulated disk. A machine's disk survives process restarts. Each process accesses it through
+ * its own `Disk`, whose calls advance that process's time.
  *
- * A power loss keeps what syncs made durable and, of the rest, none, all, a beginning or any subset
- * of 512-byte sectors; names that were not made durable by a sync of their directory go the same
- * way, in order. The death of a process alone loses nothing and makes nothing durable.
+ * A power loss keeps all synced data. Of the unsynced 512-byte sectors it keeps none, all, a prefix
+ * or a random subset. Unsynced directory changes can be lost too, but keep their order. A process
+ * crash loses nothing and makes nothing durable.
  */
 import { QuorliteError } from '../src/base/errors.ts';
 import type { Disk, DiskFile, SyncDone } from '../src/storage/disk.ts';
@@ -13,42 +13,42 @@ import { Inode, SECTOR_BYTES, type TearStyle } from './inode.ts';
 import type { Life } from './life.ts';
 import type { Draw } from './random.ts';
 
-/** How long this machine's disk takes, and what is wrong with it just now. */
+/** The latency and the currently active faults of a disk. */
 export interface DiskCondition {
-  /** Mean of a sync, milliseconds. */
+  /** The mean duration of a sync, in milliseconds. */
   syncMs: number;
-  /** Everything takes this many times as long. */
+  /** A multiplier for the duration of every operation. */
   slowFactor: number;
-  /** Syncs begun before this end after it. */
+  /** Syncs hang until this time. */
   hangUntil: number;
-  /** No file can be made or grow. */
+  /** The disk is full: files cannot be created or extended. */
   full: boolean;
-  /** The next operation of this kind fails, and no other. */
+  /** The next operation of this kind fails, once. */
   failNext: 'none' | 'sync' | 'write' | 'read' | 'directory';
-  /** Syncs return in time and do nothing: only a deliberate bug sets it. */
+  /** Syncs report success but do nothing. Only mutation tests set this. */
   lies: boolean;
 }
 
-/** A change of names that a power loss may undo. */
+/** A directory change that a power loss may undo. */
 type NameChange = { readonly at: number } & (
   | { readonly kind: 'link'; readonly path: string; readonly inode: Inode }
   | { readonly kind: 'unlink'; readonly path: string }
   | { readonly kind: 'rename'; readonly from: string; readonly path: string }
 );
 
-/** How a disk lies: a bit turned over, a write that never happened, or that landed elsewhere. */
+/** The kinds of silent corruption: a flipped bit, a lost write, or a write to the wrong place. */
 export type Damage = 'bit-flip' | 'lost' | 'misdirected';
 
-/** Sectors at the end of a file in which a lost write is beyond anybody's power to notice. */
+/** The number of sectors at the end of a file in which a lost write cannot be detected. */
 const TAIL_SECTORS = 8;
 
-/** A file with more than this holds more than a header. */
+/** A file larger than this contains data beyond its header. */
 const FULL_BYTES = 4608;
 
 /** What a power loss did to a disk. */
 export interface TearReport {
   readonly style: TearStyle;
-  /** Files that had something to lose. */
+  /** The number of files that had unsynced writes. */
   readonly dirtyFiles: number;
 }
 
@@ -63,29 +63,31 @@ export class MachineDisk {
     lies: false,
   };
   readonly events: Events;
-  /** Called once, when a sync begins that will be over at the time given. */
+  /** Called once, when the next sync starts, with the time at which it will complete. */
   onSync: ((completesAt: number) => void) | null = null;
   readonly timing: Draw;
   readonly #fate: Draw;
   #names = new Map<string, Inode>();
   readonly #durableNames = new Map<string, Inode>();
-  /** Durable once made, and when that was: a process may be ahead of the true time. */
+  /**
+   * Directories, which are durable at once, with creation times (possibly ahead of global time).
+   */
   #directories = new Map<string, number>([['/', 0]]);
   #changes: NameChange[] = [];
   #nameSyncs: {
     readonly directory: string;
     readonly completesAt: number;
-    /** How many changes it covers. */
+    /** The number of directory changes that this sync makes durable. */
     readonly changes: number;
   }[] = [];
-  /** Files with a sync on its way. */
+  /** Files with a sync in progress. */
   readonly #syncing = new Set<Inode>();
 
   constructor(options: {
     readonly events: Events;
-    /** Decides how long operations take. */
+    /** The random source for the duration of operations. */
     readonly timing: Draw;
-    /** Decides what crashes leave and where faults strike. */
+    /** The random source for data loss in crashes and for fault locations. */
     readonly fate: Draw;
   }) {
     this.events = options.events;
@@ -111,7 +113,7 @@ export class MachineDisk {
     return this.#directories.has(path);
   }
 
-  /** Makes a directory at `at`, with those above it. */
+  /** Creates a directory and its parents at time `at`. */
   addDirectory(path: string, at: number): void {
     let made = path;
     while (made !== '' && made !== '/') {
@@ -138,7 +140,7 @@ export class MachineDisk {
     this.#changes.push({ at, kind: 'rename', from, path });
   }
 
-  /** Makes every change of names in `directory` durable. */
+  /** Starts a sync of `directory`. Its changes so far become durable at `completesAt`. */
   keepNames(directory: string, completesAt: number): void {
     this.#nameSyncs.push({ directory, completesAt, changes: this.#changes.length });
     this.#settleNames(this.events.now);
@@ -151,7 +153,7 @@ export class MachineDisk {
     return hangUntil > at ? hangUntil - at + takes : takes;
   }
 
-  /** Whether the next operation of this kind is the one that fails. */
+  /** Whether this operation must fail. Consumes the injected failure if so. */
   fails(kind: DiskCondition['failNext']): boolean {
     if (this.condition.failNext !== kind) return false;
     this.condition.failNext = 'none';
@@ -159,8 +161,8 @@ export class MachineDisk {
   }
 
   /**
-   * A sync of a directory that is over covers every change before it, whatever another that began
-   * earlier is still waiting for.
+   * Applies completed directory syncs. Each covers all earlier changes, even if an earlier sync is
+   * still in progress.
    */
   #settleNames(at: number): void {
     for (;;) {
@@ -183,7 +185,9 @@ export class MachineDisk {
     }
   }
 
-  /** Names as they were when a process died that was ahead of the true time. */
+  /**
+   * Undoes directory changes after `at`, made by a crashed process that ran ahead of global time.
+   */
   #undoNames(at: number): void {
     this.#settleNames(at);
     this.#nameSyncs = [];
@@ -204,7 +208,7 @@ export class MachineDisk {
     this.#syncing.add(inode);
   }
 
-  /** Makes everything durable whose sync is over by `at`. */
+  /** Applies all syncs that have completed by `at`. */
   settle(at: number): void {
     this.#settleNames(at);
     if (this.#syncing.size === 0) return;
@@ -214,7 +218,7 @@ export class MachineDisk {
     }
   }
 
-  /** The process ended; the machine runs on. */
+  /** Handles a process crash. The machine and its page cache survive. */
   onProcessEnd(at: number): void {
     this.settle(at);
     for (const inode of this.#names.values()) inode.undoAfter(at);
@@ -248,7 +252,7 @@ export class MachineDisk {
     return { style, dirtyFiles };
   }
 
-  /** Damages what is durable in a file that `pick` likes; tells what it hit, or null. */
+  /** Corrupts a file that `pick` accepts. Returns the location, or null if nothing was changed. */
   damage(how: Damage, pick: (path: string) => boolean): string | null {
     const candidates = this.files().filter((path) => pick(path));
     if (candidates.length === 0) return null;
@@ -257,7 +261,7 @@ export class MachineDisk {
         .get(path)
         ?.durableContents()
         .findLastIndex((byte) => byte !== 0) ?? -1) + 1;
-    // What was written last is what matters most, and what nothing repeats.
+    // Prefer the newest file: its data matters most and has no other copy on this disk.
     const full = candidates.filter((path) => usedOf(path) > FULL_BYTES);
     const newest = this.#fate.percent(60) ? full.at(-1) : undefined;
     const path = newest ?? this.#fate.pick(candidates);
@@ -265,13 +269,13 @@ export class MachineDisk {
     const used = usedOf(path);
     if (inode === undefined || used === 0) return null;
     if (how === 'bit-flip') {
-      // Near the beginning of a sector there is a frame; behind it there may be nothing but zeros.
+      // Aim near the start of the sector, where a frame is. The rest may be zero padding.
       const sector = this.#fate.below(Math.ceil(used / SECTOR_BYTES));
       const position = sector * SECTOR_BYTES + this.#fate.below(160);
       inode.flip(position, 1 << this.#fate.below(8));
       return `${path} at ${position}`;
     }
-    // A write that was lost at the very end leaves no trace that anybody could find.
+    // Skip the end of the file, where a lost write cannot be detected.
     const sectors = Math.floor(used / SECTOR_BYTES) - TAIL_SECTORS;
     if (sectors <= 0) return null;
     const sector = this.#fate.below(sectors);
@@ -280,7 +284,7 @@ export class MachineDisk {
     return `${path} sector ${sector}`;
   }
 
-  /** Everything on it is gone: a new disk in an old machine. */
+  /** Erases everything, as if the disk had been replaced. */
   wipe(): void {
     this.#names.clear();
     this.#durableNames.clear();
@@ -294,7 +298,7 @@ export class MachineDisk {
   }
 }
 
-/** A machine's disk, as seen and waited for by one process. */
+/** One process's view of a machine's disk. Synchronous calls block that process. */
 class MountedDisk implements Disk {
   readonly #machine: MachineDisk;
   readonly #life: Life;
@@ -396,7 +400,7 @@ class MountedFile implements DiskFile {
 
   write(bytes: Uint8Array, position: number): void {
     if (this.#machine.fails('write')) {
-      // Some of it is there: a short write is the worst kind of failed one.
+      // Write part of the data before failing, which is the hardest case to recover from.
       const whole = Math.floor(bytes.length / SECTOR_BYTES / 2) * SECTOR_BYTES;
       this.#inode.write(bytes.subarray(0, whole), position, this.#when());
       throw broken('write');

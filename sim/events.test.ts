@@ -17,7 +17,7 @@ test('step() runs events by time, then in the order they were made', () => {
   assert.equal(events.now, 5);
 });
 
-test('step() skips events of the dead and holds up those of the stalled, timers first', () => {
+test('step() skips dead processes and delays stalled ones, running timers first', () => {
   const events = new Events();
   const seen: string[] = [];
   const dead = new Life(events, 0, 0);
@@ -41,7 +41,7 @@ test('a call that blocks moves the clock of its process and of no other', () => 
   assert.equal(events.now, 0);
 });
 
-test('a machine whose clock runs double time fires its timers in half of it', () => {
+test('a clock at double speed fires timers in half the time', () => {
   const events = new Events();
   const life = new Life(events, 0, 0);
   const machine = new MachineClock(0);
@@ -53,7 +53,7 @@ test('a machine whose clock runs double time fires its timers in half of it', ()
   assert.equal(clock.now(), 100);
 });
 
-test('banNondeterminism() makes what the seed does not determine throw, until it is lifted', () => {
+test('banNondeterminism() makes nondeterministic functions throw until lifted', () => {
   const ban = banNondeterminism();
   assert.throws(() => Date.now(), /not determined by the seed/);
   assert.throws(() => Math.random(), /not determined by the seed/);

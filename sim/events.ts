@@ -1,6 +1,6 @@
 import type { Life } from './life.ts';
 
-/** Something that will happen. `phase` orders what was held up by a stall: timers come first. */
+/** A scheduled event. After a stall, `phase` makes delayed timers run before delayed input. */
 export interface Event {
   time: number;
   tie: number;
@@ -9,22 +9,22 @@ export interface Event {
   run: (() => void) | null;
 }
 
-/** How long after a stall what came in from outside is seen: timers run before polls. */
+/** The delay of input events after a stall, so that timers run first, as in Node.js. */
 const POLL_MS = 0.01;
 
 /**
- * Everything that will happen, by time. Time moves only here; an event that belongs to a process
- * which is stalled waits for the end of the stall, one whose process died never happens.
+ * The event queue, which alone advances global time. Events of a stalled process wait until the
+ * stall ends. Events of a dead process are dropped.
  */
 export class Events {
-  /** Virtual milliseconds since the start of the run; the one true time. */
+  /** Global simulation time, in virtual milliseconds since the start of the run. */
   now = 0;
-  /** Events that ran. */
+  /** The number of events run so far. */
   count = 0;
   readonly #heap: Event[] = [];
   #tie = 0;
 
-  /** How many events wait. */
+  /** The number of scheduled events. */
   get size(): number {
     return this.#heap.length;
   }
@@ -34,14 +34,14 @@ export class Events {
     return this.#heap[0]?.time ?? Infinity;
   }
 
-  /** Runs `run` at `time`, if `life` is then alive. */
+  /** Schedules `run` for `time`. It is skipped if the process `life` has ended by then. */
   at(time: number, life: Life | null, run: () => void, phase: Event['phase'] = 'input'): Event {
     const event: Event = { time: Math.max(time, this.now), tie: this.#tie++, life, phase, run };
     this.#push(event);
     return event;
   }
 
-  /** Lets the next event happen; false when there is none. */
+  /** Runs the next event. Returns false if there is none. */
   step(): boolean {
     for (;;) {
       const event = this.#pop();

@@ -8,34 +8,34 @@ import type { MachineKind, SimulatedMachine } from './machine-kind.ts';
 import type { Op, OpResult } from './model.ts';
 import type { Execution, Truth } from './truth.ts';
 
-/** An entry of the log. */
+/** The position of a log entry. */
 export interface Place {
   readonly index: Index;
   readonly term: Term;
 }
 
-/** What the leader answers a write with. */
+/** The leader's response to a write. */
 export interface Executed {
-  /** Number of the execution that gave the result. */
+  /** The serial number of the execution that produced the result. */
   readonly serial: number;
-  /** Null: it failed, and nothing of it happened. */
+  /** Null if the operation failed and had no effect. */
   readonly result: OpResult;
 }
 
 /**
- * What a leader executes, until it has its place in the log. Entries hold what changed, not what
- * was asked for; the judges need both.
+ * Tracks which operations each log entry came from. Entries contain only the resulting changes, but
+ * the checkers also need the operations.
  */
 export class Executions {
   readonly #truth: Truth;
   readonly #kind: MachineKind;
   readonly #machine: SimulatedMachine;
-  /** Executed since the last entry. */
+  /** The operations executed since the last entry was appended. */
   #since: Execution[] = [];
   #long: Execution | null = null;
-  /** Entries of the long command are being put into the log. */
+  /** Whether the entries of the long-running command are being appended. */
   #isAppending = false;
-  /** The one that is added next is the last of them. */
+  /** Whether the next entry is the last one of the long-running command. */
   #isLast = false;
   #hasFailed = false;
 
@@ -49,7 +49,7 @@ export class Executions {
     this.#machine = parts.machine;
   }
 
-  /** Executes `op` on the newest state; null when it takes long. */
+  /** Executes `op` on the newest state. Returns null if it continues as a long-running command. */
   run(op: Op, deadline: number, key: RequestKey | null): Uint8Array | QuorliteError | null {
     const execution = { serial: this.#truth.nextSerial(), op };
     const bytes = this.#machine.run(op, { deadline, key, serial: execution.serial });
@@ -60,12 +60,12 @@ export class Executions {
     }
     const result = this.#kind.resultOf(bytes);
     const serial = this.#kind.serialOf(bytes) ?? execution.serial;
-    // Otherwise the request was executed before.
+    // A different serial number means that the request is a retry of an earlier execution.
     if (result !== null && serial === execution.serial) this.#since.push(execution);
     return encode({ serial, result });
   }
 
-  /** Executes a request of a transaction, whose last one is what the whole did. */
+  /** Executes one request of a transaction. The last request carries the whole operation. */
   step(step: Step, deadline: number): Uint8Array | null {
     const { op } = step;
     const bytes = this.#machine.step(step, deadline);
@@ -75,8 +75,8 @@ export class Executions {
   }
 
   /**
-   * The long command was executed: what it gives, with what to answer. If that is no entry, it has
-   * its place behind what the `last` one is of.
+   * Wraps the outcome of the long-running command to track its entries and encode its response. If
+   * it produced no entry, it is attributed to the log's `last` entry.
    */
   finished(outcome: Finished, last: () => Place): Finished {
     const { entries, result } = outcome;
@@ -89,8 +89,8 @@ export class Executions {
   }
 
   /**
-   * An entry has its place; returns how many commands it is of. A long command takes effect with
-   * its last one.
+   * Records an appended entry and returns the number of commands in it. A long-running command
+   * counts toward its last entry.
    */
   added(index: Index, term: Term): number {
     let executed: readonly Execution[] = this.#since;
@@ -103,7 +103,7 @@ export class Executions {
     return executed.length;
   }
 
-  /** What has no place in the log will not get one. */
+  /** Discards the executions that have not been appended to the log. */
   drop(): void {
     this.#since = [];
     this.#long = null;
@@ -111,7 +111,7 @@ export class Executions {
     this.#isLast = false;
   }
 
-  /** The driver asks for an entry before the one ahead of it has its place. */
+  /** Detects the last entry. The driver fetches each entry before it appends the previous one. */
   *#watched(entries: Iterable<Uint8Array>, last: () => Place): Iterable<Uint8Array> {
     let isEmpty = true;
     for (const entry of entries) {
@@ -132,7 +132,7 @@ function encode({ serial, result }: Executed): Uint8Array {
   return encodeText(JSON.stringify({ serial, result }));
 }
 
-/** What a leader answered. */
+/** Decodes the leader's response to a write. */
 export function decodeExecuted(body: Uint8Array): Executed {
   return JSON.parse(decodeText(body)) as Executed;
 }

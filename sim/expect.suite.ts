@@ -1,4 +1,4 @@
-/** What the tests of handwritten plans ask. */
+/** Assertions for tests with handwritten plans. */
 import assert from 'node:assert/strict';
 
 import { addCoverage, type Coverage, noCoverage } from './counters.ts';
@@ -6,7 +6,7 @@ import { MUTATIONS } from './mutations.ts';
 import type { Plan } from './plan.ts';
 import { type Report, run } from './run.ts';
 
-/** Runs plans that must hold, and returns what happened in all of them. */
+/** Asserts that no plan violates an invariant. Returns their combined coverage. */
 export function expectHolds(plans: readonly Plan[]): Coverage {
   const coverage = noCoverage();
   for (const plan of plans) {
@@ -18,7 +18,7 @@ export function expectHolds(plans: readonly Plan[]): Coverage {
   return coverage;
 }
 
-/** Runs plans with a deliberate bug until one fails: so the same plans could fail. */
+/** Asserts that one of the plans detects the deliberate bug `name`, and returns its report. */
 export function expectFinds(name: string, plans: readonly Plan[]): Report {
   const mutation = MUTATIONS.find((candidate) => candidate.name === name);
   assert.ok(mutation !== undefined, `there is no mutation ${name}`);

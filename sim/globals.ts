@@ -1,6 +1,6 @@
 /**
- * While a run is under way, everything in the language and in Node that is not determined by the
- * seed throws. Code under test has ports for all of it.
+ * Makes the nondeterministic functions of JavaScript and Node throw during a run. The code under
+ * test must use its injected clock and random source instead.
  */
 import crypto from 'node:crypto';
 
@@ -20,7 +20,7 @@ const BANNED = [
   [crypto, 'randomFillSync'],
 ] as const;
 
-/** Ends the ban. */
+/** A handle that restores the banned functions. */
 export interface Ban {
   lift(): void;
 }
@@ -39,7 +39,7 @@ export function banNondeterminism(): Ban {
       configurable: true,
       writable: true,
       value: () => {
-        throw new Error(`${name} is not determined by the seed: use a port`);
+        throw new Error(`${name} is not determined by the seed: use the simulated one`);
       },
     });
   }

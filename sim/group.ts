@@ -15,20 +15,20 @@ import { Truth } from './truth.ts';
 import type { WatchedNode } from './watch.ts';
 import { Watch } from './watching.ts';
 
-/** A chain has no configuration entries and no quorum. */
+/** Invariants that do not apply to a chain, which has no configuration entries and no quorum. */
 const RAFT_RULES = new Set(['I9', 'I17']);
 
-/** One replicated log of the cluster, with the judges that watch it. */
+/** One replication group of the cluster, with its invariant checkers. */
 export class SimulatedGroup {
   readonly id: GroupId;
   readonly truth: Truth = new Truth();
   readonly comparisons: Comparisons = new Comparisons();
   readonly watch: Watch;
-  /** Null: it is a group of Raft. */
+  /** The chain's catalog; null for a Raft group. */
   readonly chain: SimulatedCatalog | null;
-  /** It stays in memory on nodes that start from now on. */
+  /** If set, nodes that start from now on never unload the group. */
   staysAwake = false;
-  /** What each node has of it, by its number. */
+  /** Each node's state for this group, indexed by node number. */
   seats: readonly Seat[] = [];
 
   readonly #nodes: WatchedNode[] = [];
@@ -41,7 +41,7 @@ export class SimulatedGroup {
     readonly events: Events;
     readonly trace: Trace;
     readonly count: (counter: Counter) => void;
-    /** Invariants that are not asked. */
+    /** The ids of the invariants to skip. */
     readonly unasked: readonly string[];
   }) {
     const { id, kind, setup, events, trace, count, unasked } = options;
@@ -70,13 +70,13 @@ export class SimulatedGroup {
     });
   }
 
-  /** The next node takes its seat. */
+  /** Adds the next node to the group. */
   add(seat: Seat): void {
     this.seats = [...this.seats, seat];
     this.#nodes.push(seat.watched);
   }
 
-  /** What the node has that leads with the highest term; null when none does. */
+  /** Returns the running leader with the highest term, or null if there is none. */
   leader(): Seat | null {
     let leader: Seat | null = null;
     for (const seat of this.seats) {

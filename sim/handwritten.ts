@@ -1,6 +1,6 @@
 import type { Fault, Plan, Setup } from './plan.ts';
 
-/** Three nodes on good hardware with a steady load; a test changes what it is about. */
+/** The default setup: three healthy nodes under steady load. Tests override what they need. */
 const CALM: Setup = {
   nodes: 3,
   spares: 0,
@@ -29,7 +29,7 @@ const CALM: Setup = {
   leases: false,
 };
 
-/** A plan made by hand: what goes wrong is written down, the seed decides only the details. */
+/** Builds a plan with explicit faults. The seed decides only details such as timing. */
 export function planOf(
   seed: number,
   setup: Partial<Setup>,
@@ -40,7 +40,7 @@ export function planOf(
   return { seed, setup: whole, faults: drawn.toSorted((left, right) => left.at - right.at) };
 }
 
-/** Each second of a run has its faults; the first two are for founding. */
+/** Generates faults for each second of a run, except the first two, in which the cluster forms. */
 function every(safetyMs: number, faults: (at: number) => readonly Fault[]): Fault[] {
   const all: Fault[] = [];
   for (let at = 2000; at < safetyMs; at += 1000) all.push(...faults(at));

@@ -3,8 +3,8 @@ import { hashBytes } from './random.ts';
 const hashes = new WeakMap<Uint8Array, number>();
 
 /**
- * A 32-bit hash of an entry's bytes, which nothing may change. All nodes hold the same bytes in
- * memory, and all invariants ask for their hash; what a disk or the codec gave back is other bytes.
+ * Returns a 32-bit hash of an entry's bytes, which must not be modified. It is cached by array
+ * identity, because all simulated nodes share the same array unless they decoded their own copy.
  */
 export function hashData(data: Uint8Array): number {
   const known = hashes.get(data);

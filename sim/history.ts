@@ -1,6 +1,6 @@
 import type { Op, OpResult } from './model.ts';
 
-/** How an operation was asked. */
+/** `write`, or the consistency level of a read. */
 export type Level = 'write' | 'linearizable' | 'strong' | 'weak' | 'none';
 
 /** One operation of one client, as the client saw it. */
@@ -8,23 +8,23 @@ export interface Record {
   readonly client: number;
   readonly op: Op;
   readonly level: Level;
-  /** The node that was asked. */
+  /** The node that received the request. */
   readonly node: number;
   readonly calledAt: number;
-  /** Infinity while, and if ever, nothing is known: it may have happened and may still happen. */
+  /** When the response arrived. Infinity if the outcome is pending or unknown. */
   returnedAt: number;
   outcome: 'pending' | 'ok' | 'failed' | 'unknown';
   result: OpResult;
-  /** The entry of a write; the index whose state a read was answered from. */
+  /** The log index of a write, or the index of the state that a read saw. */
   index: number;
-  /** Number of the execution that gave the answer to a write; 0 for a read. */
+  /** The serial number of the execution that produced a write's result; 0 for a read. */
   serial: number;
 }
 
-/** Everything all clients did. */
+/** The record of all client operations in a run. */
 export class History {
   readonly records: Record[] = [];
-  /** How operations ended. */
+  /** The number of operations with each outcome. */
   readonly counts = { ok: 0, failed: 0, unknown: 0 };
 
   call(record: Pick<Record, 'client' | 'op' | 'level' | 'node' | 'calledAt'>): Record {
@@ -40,7 +40,7 @@ export class History {
     return full;
   }
 
-  /** An answer came. */
+  /** Records a successful response. */
   succeed(
     record: Record,
     answer: {
@@ -58,14 +58,14 @@ export class History {
     this.counts.ok++;
   }
 
-  /** Nothing was done, and nothing will be. */
+  /** Records a definite failure: the operation had no effect and never will. */
   fail(record: Record, at: number): void {
     record.outcome = 'failed';
     record.returnedAt = at;
     this.counts.failed++;
   }
 
-  /** Nobody knows. */
+  /** Records that the outcome of the operation is unknown. */
   lose(record: Record): void {
     record.outcome = 'unknown';
     this.counts.unknown++;

@@ -1,11 +1,11 @@
 import type { Invariant } from './watch.ts';
 
-/** The invariants' methods, by what they hear of, so that nobody else is asked. */
+/** The invariants' handlers, grouped by event, so that an event calls only its own handlers. */
 export type Hooks = {
   readonly [K in keyof Required<Omit<Invariant, 'id'>>]: readonly NonNullable<Invariant[K]>[];
 };
 
-/** Sorts the methods of `invariants`; of each kind in their order. */
+/** Groups the handlers of `invariants` by event, preserving their order. */
 export function hooksOf(invariants: readonly Invariant[]): Hooks {
   return {
     onWrite: invariants.flatMap((one) => one.onWrite?.bind(one) ?? []),

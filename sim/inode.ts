@@ -1,19 +1,19 @@
 import type { Draw } from './random.ts';
 
-/** What a disk writes whole or not at all. */
+/** The unit that a disk writes atomically. */
 export const SECTOR_BYTES = 512;
 
-/** A sync on its way to the platter: what it covers, and when it will have happened. */
+/** A sync in progress: the sectors that it covers, and when it completes. */
 interface PendingSync {
   readonly begunAt: number;
   readonly completesAt: number;
   readonly sectors: readonly number[];
-  /** Their contents when the sync was asked for, one after another. */
+  /** The concatenated contents of the sectors when the sync started. */
   readonly contents: Uint8Array;
   readonly size: number;
 }
 
-/** A write of a process that is ahead of the true time, and what it replaced. */
+/** The undo record of a write by a process that is running ahead of global time. */
 interface EarlyWrite {
   readonly at: number;
   readonly position: number;
@@ -21,10 +21,10 @@ interface EarlyWrite {
   readonly sizeBefore: number;
 }
 
-/** How a power loss treats what was written and not synced. */
+/** Which unsynced sectors survive a power loss. */
 export type TearStyle = 'none' | 'all' | 'prefix' | 'random';
 
-/** A file: what programs read (the page cache) and what a power loss would leave. */
+/** A simulated file, with its cached contents and its durable contents. */
 export class Inode {
   #cached = new Uint8Array(0);
   #size = 0;
@@ -34,14 +34,14 @@ export class Inode {
   #dirty = new Set<number>();
   #syncs: PendingSync[] = [];
   #early: EarlyWrite[] = [];
-  /** The platter differs from what was written, and the cache does not show it. */
+  /** The durable contents are corrupted, but the page cache still hides it. */
   #lied = false;
 
   get size(): number {
     return this.#size;
   }
 
-  /** Size a power loss would surely leave. */
+  /** The file size that is guaranteed to survive a power loss. */
   get durableSize(): number {
     return this.#durableSize;
   }
@@ -56,17 +56,17 @@ export class Inode {
     return length;
   }
 
-  /** All of it, as a copy. */
+  /** Returns a copy of the cached contents. */
   contents(): Uint8Array {
     return this.#cached.slice(0, this.#size);
   }
 
-  /** All that is durable, as a copy. */
+  /** Returns a copy of the durable contents. */
   durableContents(): Uint8Array {
     return this.#durable.slice(0, this.#durableSize);
   }
 
-  /** Writes at `at`, which is ahead of the true time while the process is. */
+  /** Writes at process time `when.at`, which may be ahead of global time `when.now`. */
   write(
     bytes: Uint8Array,
     position: number,
@@ -85,7 +85,7 @@ export class Inode {
     for (let at = Math.floor(position / SECTOR_BYTES); at <= last; at++) this.#dirty.add(at);
   }
 
-  /** Hands everything written so far to the disk; it is durable from `completesAt` on. */
+  /** Starts a sync of all writes so far. They become durable at `completesAt`. */
   beginSync(begunAt: number, completesAt: number): void {
     const sectors = [...this.#dirty];
     this.#dirty = new Set();
@@ -98,14 +98,14 @@ export class Inode {
     this.#syncs.push({ begunAt, completesAt, sectors, contents, size: this.#size });
   }
 
-  /** A sync failed: its pages are marked clean, yet nothing of them is durable (fsyncgate). */
+  /** Simulates a failed sync: the pages are marked clean, but are not durable (fsyncgate). */
   failSync(): void {
     this.#dirty.clear();
   }
 
   /**
-   * Makes durable what syncs that are over by `now` cover: all that was written before they began,
-   * with what an earlier one is still waiting for.
+   * Applies the syncs that have completed by `now`. Each covers all writes before its start,
+   * including those of an earlier sync that is still in progress.
    */
   settle(now: number): void {
     const last = this.#syncs.findLastIndex(({ completesAt }) => completesAt <= now);
@@ -117,7 +117,7 @@ export class Inode {
     }
   }
 
-  /** Takes back what a process that died at `now` only would have done later. */
+  /** Undoes the writes and syncs dated after `now`, the time at which the process died. */
   undoAfter(now: number): void {
     const never = this.#syncs.filter(({ begunAt }) => begunAt > now);
     this.#syncs = this.#syncs.filter(({ begunAt }) => begunAt <= now);
@@ -130,13 +130,13 @@ export class Inode {
     this.#early = [];
   }
 
-  /** The process died: what it handed to the disk is in the page cache, no more. */
+  /** Cancels the pending syncs of a dead process. Their data stays dirty in the page cache. */
   dropSyncs(): void {
     for (const { sectors } of this.#syncs) for (const sector of sectors) this.#dirty.add(sector);
     this.#syncs = [];
   }
 
-  /** The power went: of what was not durable, `style` says what is left. */
+  /** Simulates a power loss. `style` decides which unsynced sectors survive. */
   tear(style: TearStyle, draw: Draw): void {
     const left: { readonly sector: number; readonly contents: Uint8Array; readonly i: number }[] =
       [];
@@ -168,34 +168,34 @@ export class Inode {
     this.#cached = this.#durable.slice(0, this.#size);
   }
 
-  /** Flips one bit for good. */
+  /** Flips one bit, both on disk and in the cache. */
   flip(position: number, mask: number): void {
     if (position >= this.#durableSize) return;
     this.#durable[position] = (this.#durable[position] ?? 0) ^ mask;
     if (position < this.#size) this.#cached[position] = (this.#cached[position] ?? 0) ^ mask;
   }
 
-  /** The machine starts again: what programs read comes from the platter, whatever was cached. */
+  /** Drops the page cache at a reboot, which exposes any corruption on disk. */
   reload(): void {
     if (!this.#lied) return;
     this.#lied = false;
     this.#cached = this.#durable.slice(0, this.#size);
   }
 
-  /** The write of a sector never reached the platter. */
+  /** Simulates a lost write by zeroing the sector on disk. */
   loseSector(sector: number): void {
     this.#lied = true;
     this.#durable.fill(0, sector * SECTOR_BYTES, (sector + 1) * SECTOR_BYTES);
   }
 
-  /** What belongs to one sector is on the platter at another. */
+  /** Simulates a misdirected write by copying one sector over another on disk. */
   copySector(from: number, to: number): void {
     this.#lied = true;
     const start = from * SECTOR_BYTES;
     this.#durable.copyWithin(to * SECTOR_BYTES, start, start + SECTOR_BYTES);
   }
 
-  /** Puts `count` sectors of `contents`, the first of which is its `from`th, at `sector` and on. */
+  /** Makes `count` sectors of `contents`, starting at its sector `from`, durable at `sector`. */
   #keep(
     sector: number,
     contents: Uint8Array,
@@ -207,7 +207,7 @@ export class Inode {
   }
 }
 
-/** Calls `take` for each run of sectors that follow one another: where it starts, how many. */
+/** Calls `take` with the start and length of each run of consecutive sectors. */
 function forEachRun(sectors: readonly number[], take: (from: number, count: number) => void): void {
   for (let from = 0, at = 1; at <= sectors.length; at++) {
     if (at < sectors.length && sectors[at] === (sectors[at - 1] as number) + 1) continue;

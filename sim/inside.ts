@@ -7,14 +7,14 @@ import { Execution } from '../src/replica/execution.ts';
 import type { Replica } from '../src/replica/replica.ts';
 
 /**
- * What a core knows, for limits and bugs that cannot be set from outside. The product has no access
- * of this kind.
+ * Returns the private state of a Raft core, so that the simulator can set limits and inject bugs.
+ * Production code has no such access.
  */
 export function stateOf(raft: Raft): State {
   return lastState(() => raft.status());
 }
 
-/** The same for a chain. */
+/** Returns the private state of a chain core. */
 export function chainStateOf(chain: Chain): ChainState {
   return lastChainState(() => chain.role);
 }
@@ -30,8 +30,8 @@ const lastExecution = listen(Execution.prototype, 'ready');
 
 /**
  * Finds an object that is private to another one. The result is a function that runs `ask` and
- * returns the last object whose getter `name` was read meanwhile. The getter is replaced once and
- * stays so: each change of a prototype makes V8 compile its methods again.
+ * returns the last object whose getter `name` was read meanwhile. The getter is replaced
+ * permanently, because each change of a prototype makes V8 compile its methods again.
  */
 function listen<Owner extends object>(
   prototype: Owner,
@@ -53,11 +53,11 @@ function listen<Owner extends object>(
     asked.last = null;
     ask();
     const { last } = asked as { readonly last: Owner | null };
-    return must(last, () => `Nobody was asked for ${name}`);
+    return must(last, () => `The getter ${name} was not called`);
   };
 }
 
-/** Runs `act` while what `owner` has under `name` seems to be something else. */
+/** Runs `act` with the property `name` of `owner` temporarily set to `value`. */
 export function pretending<Owner extends object, Name extends keyof Owner, Result>(
   owner: Owner,
   name: Name,
@@ -73,7 +73,7 @@ export function pretending<Owner extends object, Name extends keyof Owner, Resul
   }
 }
 
-/** What a core knows as a leader; null when it does not lead. */
+/** Returns the leader state of a core; null if it is not the leader. */
 export function leaderOf({ role }: State): Leader | null {
   return role.kind === 'leader' ? role : null;
 }

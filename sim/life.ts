@@ -1,18 +1,18 @@
 import type { Events } from './events.ts';
 
 /**
- * One life of a process, from its start to its crash. Whatever the process began belongs to its
- * life: timers, deliveries, disk completions; with the life they end.
+ * The lifetime of one process, from start to crash. Its timers, deliveries and disk completions are
+ * cancelled when it ends.
  */
 export class Life {
-  /** Index of the node this is a life of. */
+  /** The number of the node that runs the process. */
   readonly node: number;
-  /** Unique in the run. */
+  /** An id that is unique within the run. */
   readonly serial: number;
   readonly bornAt: number;
   /** When it ended, in virtual milliseconds; Infinity while alive. */
   diedAt: number = Infinity;
-  /** Nothing of this process runs before this time: a stall, or a call that blocks its thread. */
+  /** The process is stalled or blocked until this time. */
   busyUntil = 0;
   readonly #events: Events;
 
@@ -27,17 +27,19 @@ export class Life {
     return this.diedAt === Infinity;
   }
 
-  /** The true time as this process lives it: later than `events.now` after a blocking call. */
+  /**
+   * The process's current time. After a blocking call it is ahead of global time (`events.now`).
+   */
   get time(): number {
     return Math.max(this.#events.now, this.busyUntil);
   }
 
-  /** The thread waits for `forMs` before it goes on. */
+  /** Blocks the process for `forMs`. */
   block(forMs: number): void {
     this.busyUntil = this.time + forMs;
   }
 
-  /** The operating system does not run the process before `until`. */
+  /** Suspends the process until time `until`. */
   stall(until: number): void {
     this.busyUntil = Math.max(this.busyUntil, until);
   }

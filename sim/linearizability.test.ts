@@ -9,7 +9,7 @@ import { requireWitness } from './witness.ts';
 interface Step {
   readonly op: Op;
   readonly from: number;
-  /** Null: nobody knows what became of it. */
+  /** The return time; null if the outcome is unknown. */
   readonly to: number | null;
   readonly result?: OpResult;
   readonly index?: number;
@@ -78,7 +78,7 @@ test('checkLinearizability() lets an unknown write happen late or never', () => 
   assert.equal(verdict([unknown, { op: read, from: 5, to: 6, result: 1 }]), 'linearizable');
 });
 
-test('checkLinearizability() agrees with histories that one machine made', () => {
+test('checkLinearizability() accepts histories from a single state machine', () => {
   const model = new Model();
   const steps: Step[] = [];
   for (let i = 0; i < 60; i++) {
@@ -91,7 +91,7 @@ test('checkLinearizability() agrees with histories that one machine made', () =>
   );
 });
 
-test('requireWitness() refuses answers that the log does not give, and time that runs back', () => {
+test('requireWitness() rejects responses that contradict the log or real time', () => {
   const ops = [write(1), write(2)];
   const log = {
     commit: 2,

@@ -1,32 +1,32 @@
 /**
- * The black-box judge: is there one order of all operations, each between its call and its return,
- * in which every answer is right? Wing and Gong's search with Lowe's cache, as Porcupine does it,
- * for each key by itself (linearizability is compositional).
+ * The black-box checker: is there one order of all operations, each between its call and its
+ * return, in which every response is correct? It uses Wing and Gong's search with Lowe's cache, as
+ * Porcupine does, on each key separately (linearizability is compositional).
  */
 import type { Record } from './history.ts';
 import type { OpResult } from './model.ts';
 
-/** What the search says. */
+/** The result of the search for one key. */
 export type Verdict =
   | { readonly kind: 'linearizable' }
   | { readonly kind: 'violated'; readonly key: string; readonly records: readonly Record[] }
-  /** Too many steps: counted, never taken for a yes. */
+  /** The search reached its step limit. This is counted, and is not treated as a pass. */
   | { readonly kind: 'unknown'; readonly key: string };
 
-/** Steps of the search for one key. */
+/** The step limit of the search for one key. */
 const STEPS_MAX = 300_000;
 
-/** A call or a return in the order of time; calls and returns of one operation know each other. */
+/** A call or a return, in a linked list ordered by time. */
 interface Node {
   readonly record: Record;
   readonly number: number;
-  /** Null for a return. */
+  /** For a call, its return; null for a return. */
   readonly match: Node | null;
   next: Node | null;
   previous: Node | null;
 }
 
-/** Judges registers and lists, key by key. */
+/** Checks the operations on registers and lists, one key at a time. */
 export function checkLinearizability(records: readonly Record[]): Verdict[] {
   const byKey = new Map<string, Record[]>();
   for (const record of records) {
@@ -39,7 +39,7 @@ export function checkLinearizability(records: readonly Record[]): Verdict[] {
   return [...byKey].map(([key, list]) => judge(key, list));
 }
 
-/** Failed operations did nothing, stale reads promise less, an unanswered read says nothing. */
+/** Whether to check an operation. Excludes failures, weak or stale reads, and unanswered reads. */
 function matters(record: Record): boolean {
   if (record.outcome === 'failed') return false;
   if (record.level === 'none' || record.level === 'weak') return false;
@@ -124,7 +124,7 @@ function textOf(result: OpResult): string {
   return result === null ? '' : String(result);
 }
 
-/** The list of calls and returns, in order of time; what never returned has no return. */
+/** Links calls and returns in time order. An operation that never returned has only its call. */
 function link(records: readonly Record[]): Node {
   const events: { readonly time: number; readonly order: number; readonly node: Node }[] = [];
   records.forEach((record, number) => {
@@ -167,7 +167,7 @@ function relink(node: Node): void {
   if (node.next !== null) node.next.previous = node;
 }
 
-/** Adds the configuration to the cache; null when the search was here before. */
+/** Adds a search state to the cache and returns its key; null if it was already visited. */
 function remember(
   cache: Set<string>,
   at: { readonly done: Uint8Array; readonly number: number; readonly state: string },

@@ -13,30 +13,30 @@ import type { Op, OpResult } from './model.ts';
 import type { Setup } from './plan.ts';
 import type { Draw } from './random.ts';
 
-/** How an operation is executed. */
+/** The options for executing an operation. */
 export interface RunTerms {
   readonly deadline: number;
-  /** Of this execution; unique in the run. */
+  /** The serial number of this execution, unique within the run. */
   readonly serial: number;
   readonly key: RequestKey | null;
 }
 
-/** A machine that the simulator can look into. */
+/** A state machine with extra methods for the simulator. */
 export interface SimulatedMachine extends Machine, VerifiableMachine {
   /**
-   * Runs `op` on the newest state, as `Pending.run` does: the bytes of its result, or null when
-   * `finish` must bring it to its end.
+   * Runs `op` on the newest state, as `Pending.run` does. Returns the encoded result, or null if
+   * `finish` must complete it.
    */
   run(op: Op, terms: RunTerms): Uint8Array | QuorliteError | null;
-  /** Executes the next request of a transaction likewise. */
+  /** Like `run`, for the next request of a transaction. */
   step(step: Step, deadline: number): Uint8Array | null;
-  /** Answers from what is committed now, which may take some time; `corrupt` when it is damaged. */
+  /** Reads the committed state asynchronously. Rejects with `corrupt` if the state is damaged. */
   ask(op: Op, settle: Settle<Answered>): void;
-  /** The same at once. @throws {DamagedError} */
+  /** Reads the committed state synchronously. @throws {DamagedError} */
   answer(op: Op): OpResult;
-  /** The rows that entries have changed, as far as they are kept; null: they never are. */
+  /** Returns the retained change history; null if it is not available. */
   history(): KeptHistory | null;
-  /** What was read from the disk before is read again when it is needed. */
+  /** Drops cached pages, so that they are read from the disk again. */
   forgetPages(): void;
 }
 
@@ -47,26 +47,26 @@ export interface KeptHistory {
 }
 
 /**
- * The requests of a transaction, one after another. Each gets what came of the one before, the last
- * one ends it, and its result is that of the operation.
+ * Yields the requests of a transaction and receives the result of each. The last request ends the
+ * transaction, and its result is the result of the operation.
  */
 export type Steps = Generator<readonly string[], void, Uint8Array>;
 
-/** What a read gives, and the version of the state that it saw. */
+/** The result of a read, and the version of the state that it saw. */
 export interface Answered {
   readonly result: OpResult;
   readonly version: Index;
 }
 
-/** What was read from the disk is not what was written there; the driver knows already. */
+/** A read found corrupted data. The driver has already been notified. */
 export class DamagedError extends Error {
   override readonly name = 'DamagedError';
 }
 
-/** What a machine is opened with. */
+/** The simulated environment of a state machine. */
 export interface MachineSurroundings {
   readonly disk: Disk;
-  /** The directory of its files; it is there. */
+  /** The directory for the state machine's files. It already exists. */
   readonly directory: string;
   readonly clock: Clock;
   readonly events: Events;
@@ -75,23 +75,23 @@ export interface MachineSurroundings {
   readonly setup: Setup;
 }
 
-/** A kind of machine to run a cluster on, and what its entries say. */
+/** A state machine implementation, with decoders for its entries and results. */
 export interface MachineKind {
-  /** Opens what is in the directory, or makes it; `done` now or on a later turn. */
+  /** Opens or creates the state in the directory. `done` may be called synchronously. */
   open(
     around: MachineSurroundings,
     done: (error: Error | null, machine: SimulatedMachine | null) => void,
   ): void;
-  /** What a result of `run` or `finish` says. */
+  /** Decodes a result of `run` or `finish`. */
   resultOf(bytes: Uint8Array): OpResult;
   /**
-   * The number of the execution that gave `bytes`: an earlier one when a request came again. Null:
-   * this kind executes each request that comes.
+   * Returns the serial number of the execution that produced `bytes`; for a retried request, that
+   * of the original. Null if this state machine does not deduplicate requests.
    */
   serialOf(bytes: Uint8Array): number | null;
-  /** The requests that do `op` as a transaction of several; null: it is one request. */
+  /** Splits `op` into a multi-request transaction; null if it runs as a single request. */
   transactionOf(op: Op): Steps | null;
-  /** Digest of the state that an entry stands on. */
+  /** Digest of the state that an entry must be applied to. */
   baseOf(data: Uint8Array): string;
   /** Digest of the state after an entry. */
   digestOf(data: Uint8Array): string;

@@ -1,4 +1,4 @@
-/** `npm run sim`: runs seeds, replays and shrinks failures, proves itself on deliberate bugs. */
+/** `npm run sim`: runs seeds, replays and shrinks failures, and runs mutation tests. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 
@@ -45,20 +45,20 @@ function main(): void {
   }
 }
 
-/** @throws {TypeError} for a deliberate bug that is none: runs without it prove nothing */
+/** @throws {TypeError} if there is no mutation with this name */
 function requireMutation(name: string | null): void {
   if (name === null || MUTATIONS.some((mutation) => mutation.name === name)) return;
   const names = MUTATIONS.map((mutation) => mutation.name).join(' ');
-  throw new TypeError(`--mutation ${name}: there is none of that name. There are: ${names}`);
+  throw new TypeError(`--mutation ${name}: unknown mutation. Valid names: ${names}`);
 }
 
-/** A saved plan, alone or with its story; null, and said so, when the file holds none. */
+/** Reads a saved plan or regression file. On failure, prints an error and returns null. */
 function readPlan(file: string): Plan | null {
   try {
     const saved = JSON.parse(readFileSync(file, 'utf8')) as Plan | { readonly plan: Plan };
     const plan = 'plan' in saved ? saved.plan : saved;
     if (Array.isArray(plan.faults)) return plan;
-    console.error(`Cannot replay ${file}: it holds no plan, which has a seed, a setup and faults`);
+    console.error(`Cannot replay ${file}: expected a plan with a seed, a setup and faults`);
   } catch (error) {
     console.error(`Cannot replay ${file}: ${messageOf(error)}`);
   }
@@ -66,7 +66,7 @@ function readPlan(file: string): Plan | null {
   return null;
 }
 
-/** Runs one plan twice: it must come out the same. */
+/** Runs one plan twice and checks that both traces are identical. */
 function one(plan: Plan, options: SimOptions): void {
   const choices = choicesOf(options);
   const report = run(plan, {
@@ -77,7 +77,7 @@ function one(plan: Plan, options: SimOptions): void {
   console.log(`trace ${report.hash}, ${report.events} events in ${report.ranMs.toFixed(0)} ms`);
   if (again.hash !== report.hash) {
     console.error(
-      `The same plan gave trace ${again.hash} the second time: something is not determined`,
+      `The same plan gave trace ${again.hash} the second time: the run is not deterministic`,
     );
     process.exitCode = 1;
   }
@@ -85,7 +85,7 @@ function one(plan: Plan, options: SimOptions): void {
   else fail(report, options);
 }
 
-/** Prints a failure, small if wished, and where its plan is. */
+/** Saves and prints a failing plan, after shrinking it if requested. */
 function fail(report: Report, options: SimOptions): void {
   process.exitCode = 1;
   const shown = options.shrink ? shrink(report.plan, choicesOf(options)).report : report;

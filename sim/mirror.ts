@@ -3,7 +3,7 @@ import type { Entry, HardState, Index, Position, Term } from '../src/raft/entry.
 import { hashData } from './hash-data.ts';
 import { fold } from './random.ts';
 
-/** A node's log and hard state, as the writes it handed to its journal say. */
+/** A copy of a node's log and hard state, rebuilt from its journal writes. */
 export class LogMirror {
   hardState: HardState = { term: 0, vote: null };
   /** Where the log starts. */
@@ -15,12 +15,12 @@ export class LogMirror {
     return this.mark.index + this.#terms.length;
   }
 
-  /** Term of the last entry, or of what the log starts after. */
+  /** The term of the last entry, or of `mark` if the log is empty. */
   get lastTerm(): Term {
     return this.#terms.at(-1) ?? this.mark.term;
   }
 
-  /** The term at `index`; null where this log knows nothing. */
+  /** The term at `index`; null if the index is outside the log. */
   termAt(index: Index): Term | null {
     if (index === this.mark.index) return this.mark.term;
     return this.#terms[index - this.mark.index - 1] ?? null;
@@ -31,7 +31,7 @@ export class LogMirror {
     return this.#hashes[index - this.mark.index - 1] ?? null;
   }
 
-  /** Whether the log holds the entry, or a state that covers it. */
+  /** Whether the log holds the entry, or a snapshot that covers it. */
   holds(index: Index, term: Term): boolean {
     return index <= this.mark.index || this.termAt(index) === term;
   }
@@ -43,7 +43,7 @@ export class LogMirror {
     if (write.compacted !== null) this.#forget(write.compacted);
   }
 
-  /** What a process found on its disk. */
+  /** Replaces the contents with the state recovered from disk. */
   replace(found: {
     readonly hardState: HardState;
     readonly mark: SnapshotMark | null;
@@ -56,7 +56,7 @@ export class LogMirror {
     this.#put(found.entries);
   }
 
-  /** Becomes equal to `other`. */
+  /** Copies the contents of `other`. */
   become(other: LogMirror): void {
     this.hardState = other.hardState;
     this.mark = other.mark;
@@ -95,7 +95,7 @@ export class LogMirror {
   }
 }
 
-/** A hash of what an entry is, without its place. */
+/** Hashes an entry's kind and data, but not its index or term. */
 export function hashEntry(entry: Entry): number {
   return fold(hashData(entry.data), entry.kind.length);
 }

@@ -5,22 +5,22 @@ import { paddingOf } from './model.ts';
 
 /** An entry of the model machine, as JSON in the log. */
 export interface ModelEntry {
-  /** Digest of the state it stands on. */
+  /** Digest of the state that the entry must be applied to. */
   readonly on: string;
-  /** First and last entry of a transaction; both for nearly all. */
+  /** Whether the entry starts and ends a transaction. Most entries do both. */
   readonly begins: boolean;
   readonly ends: boolean;
-  /** Every node remembers what it holds after this entry. */
+  /** Whether every node must remember its state after this entry, for verification. */
   readonly holds: boolean;
   readonly changes: Changes;
 }
 
-/** The state before the first entry. */
+/** The digest of the initial state. */
 export const FIRST_DIGEST = '00000000';
 
 const decoded = new WeakMap<Uint8Array, ModelEntry>();
 
-/** The bytes of an entry. Some are large, so that frames tear in many ways. */
+/** Encodes an entry. Some are padded, so that power losses produce a variety of torn writes. */
 export function encodeModelEntry(entry: ModelEntry): Uint8Array {
   const text = JSON.stringify(entry);
   const inserted = entry.changes.find(([cell]) => cell.startsWith('i/'))?.[0];
@@ -28,7 +28,7 @@ export function encodeModelEntry(entry: ModelEntry): Uint8Array {
   return encodeText(text.padEnd(paddingOf(Number(inserted.slice(2)))));
 }
 
-/** The entry of bytes that `encodeModelEntry` made. All nodes hold the same bytes in memory. */
+/** Decodes an entry. The result is cached, because all simulated nodes share the same array. */
 export function decodeModelEntry(data: Uint8Array): ModelEntry {
   const known = decoded.get(data);
   if (known !== undefined) return known;

@@ -6,7 +6,7 @@ import { decodeState, encodeState, pageOf } from './model-file.ts';
 const cells = new Map(Array.from({ length: 40 }, (_, at) => [`r/k${at}`, at * 7] as const));
 const bytes = encodeState({ index: 9, digest: 'abcdef01', cells, damaged: new Map() });
 
-test('decodeState() gives back what encodeState() was given', () => {
+test('decodeState() is the inverse of encodeState()', () => {
   assert.deepEqual(decodeState(bytes), {
     index: 9,
     digest: 'abcdef01',
@@ -27,7 +27,7 @@ test('decodeState() finds every flipped bit, wherever it is', () => {
   }
 });
 
-test('pages whose header does not say which state they are of stay damaged', () => {
+test('pages stay damaged when the file header is corrupted', () => {
   const flipped = Uint8Array.from(bytes);
   flipped[15] = (flipped[15] ?? 0) ^ 1;
   const found = decodeState(flipped);

@@ -1,19 +1,18 @@
 /**
- * The state of the model machine as a file: a line that says which state it is, then a line for
- * each page of cells. Every line begins with its checksum, so that damage is found by whoever reads
- * the page, and not before.
+ * The file format of the model state machine: a header line, then one line per page of cells. Each
+ * line starts with its checksum, so corruption is reported only when that page is read.
  */
 import { decodeText, encodeText } from '../src/base/bytes.ts';
 import type { Index } from '../src/raft/entry.ts';
 import { FIRST_DIGEST } from './model-entry.ts';
 import { fold, hashText } from './random.ts';
 
-/** Pages that cells are spread over. */
+/** The number of pages over which the cells are distributed. */
 const PAGES = 8;
 
 const CHECKSUM_DIGITS = 8;
 
-/** The place of the first line; pages count from 0. */
+/** The page number used for the header line. Data pages start at 0. */
 const HEADER = -1;
 
 /** A state between two transactions. */
@@ -21,11 +20,11 @@ export interface StoredState {
   readonly index: Index;
   readonly digest: string;
   readonly cells: ReadonlyMap<string, number>;
-  /** Pages that are not what was written, and what is there instead. */
+  /** The corrupted pages and their raw contents, by page number. */
   readonly damaged: ReadonlyMap<number, string>;
 }
 
-/** What a file holds. */
+/** A state that was read from a file. */
 export interface FoundState extends StoredState {
   readonly cells: Map<string, number>;
 }
@@ -35,7 +34,7 @@ export function pageOf(cell: string): number {
   return hashText(cell) % PAGES;
 }
 
-/** The file of a state; damaged pages stay as they are. */
+/** Encodes a state as a file. Corrupted pages stay corrupted. */
 export function encodeState({ index, digest, cells, damaged }: StoredState): Uint8Array {
   const pages: [string, number][][] = Array.from({ length: PAGES }, () => []);
   for (const cell of cells) pages[pageOf(cell[0])]?.push(cell);
@@ -43,7 +42,7 @@ export function encodeState({ index, digest, cells, damaged }: StoredState): Uin
   return encodeText([lineOf({ index, digest }, HEADER), ...lines].join('\n'));
 }
 
-/** The state in a file; a new database when there is none, or when it does not say which it is. */
+/** Decodes a file. Returns an empty state if the file is missing or its header is corrupted. */
 export function decodeState(bytes: Uint8Array | null): FoundState {
   const cells = new Map<string, number>();
   const damaged = new Map<number, string>();
@@ -53,7 +52,7 @@ export function decodeState(bytes: Uint8Array | null): FoundState {
   for (let page = 0; page < PAGES; page++) {
     const line = lines[page] ?? '';
     const found = contentOf(line, page) as [string, number][] | null;
-    // Without its header a page would pass for one of the state that is written next.
+    // Without a header, blank the page so that it does not look valid in the next checkpoint.
     if (header === null) damaged.set(page, '');
     else if (found === null) damaged.set(page, line);
     else for (const [cell, value] of found) cells.set(cell, value);
@@ -73,7 +72,7 @@ function contentOf(line: string, place: number): unknown {
   return isRight ? JSON.parse(text) : null;
 }
 
-/** The place counts: a flipped bit may make two lines of one, and move all that follow. */
+/** Includes the page number, because a flipped bit can split a line and shift all later lines. */
 function checksumOf(text: string, place: number): string {
   return fold(hashText(text), place).toString(16).padStart(CHECKSUM_DIGITS, '0');
 }

@@ -1,7 +1,7 @@
 /**
  * A database of named numbers as a `Machine`, with the rules of the real one: the leader executes
- * on its newest values and replicates what changed; entries name the state they stand on; readers
- * see one committed version; a crash leaves the last checkpoint, and the journal replays the rest.
+ * on its newest values and replicates what changed; entries identify their base state; readers see
+ * one committed version; a crash leaves the last checkpoint, and the journal replays the rest.
  */
 import { decodeText, encodeText } from '../src/base/bytes.ts';
 import { QuorliteError } from '../src/base/errors.ts';
@@ -29,7 +29,7 @@ import { type Cells, type Op, type OpResult, runOp } from './model.ts';
 import { fold, hashText } from './random.ts';
 import { StateFile, writeFile } from './state-file.ts';
 
-/** Indexes whose digest is remembered, and held states that are. */
+/** How many recent digests, and how many states held for verification, are kept. */
 const REMEMBERED_MAX = 64;
 
 /** A rule that a deliberate bug breaks. */
@@ -37,14 +37,14 @@ export type MachineRule =
   | 'parts take effect together'
   | 'a new transaction ends an open one'
   | 'only committed values are in a checkpoint'
-  | 'a checkpoint stands before an open transaction'
+  | 'a checkpoint precedes an open transaction'
   | 'readers see committed values'
   | 'readers see one version'
   | 'pages have checksums'
-  | 'entries stand on the newest state'
+  | 'entries build on the newest state'
   | 'an entry for another state is skipped';
 
-/** Clusters of the model machine; `broken` is the rule that a deliberate bug breaks. */
+/** Creates the model state machine kind. `broken` is the rule that a deliberate bug breaks. */
 export function modelKind(broken: MachineRule | null): MachineKind {
   return {
     open: (around, done) => {
@@ -71,9 +71,9 @@ class ModelMachine implements SimulatedMachine {
   #digests: { readonly index: Index; readonly digest: string }[];
   /** The last state between two transactions. */
   #whole: { readonly index: Index; readonly digest: string };
-  /** Changes of a transaction whose last entry is not there yet. */
+  /** The changes of a transaction whose last entry has not been applied yet. */
   #parts: Changes | null = null;
-  /** Digest of the newest state, and how many entries made here it is ahead of what is applied. */
+  /** The digest of the newest state, and the number of local entries not yet applied. */
   #newest: string;
   #ahead = 0;
   #holdsNext = false;
@@ -130,7 +130,7 @@ class ModelMachine implements SimulatedMachine {
   }
 
   added(): void {
-    // Versions need no index here: entries made here are applied in the order they were made in.
+    // No index is needed: local entries are applied in the order in which they were created.
   }
 
   finish(done: (outcome: Finished) => void): void {
@@ -147,7 +147,7 @@ class ModelMachine implements SimulatedMachine {
       const result = this.#execute(op);
       if (result === null) return;
       const changes = this.#cells.takeChanges();
-      // One entry for each change, and one more: the last may change nothing.
+      // One entry per change, plus an empty final entry.
       const entries = [...changes, null].map((change, at) =>
         this.#entry({
           begins: at === 0,
@@ -171,7 +171,7 @@ class ModelMachine implements SimulatedMachine {
   apply(entries: readonly Entry[], through: Index): boolean {
     for (const entry of entries) if (!this.#applyOne(entry)) return false;
     this.#applied = through;
-    if (this.#parts === null || !this.#keeps('a checkpoint stands before an open transaction')) {
+    if (this.#parts === null || !this.#keeps('a checkpoint precedes an open transaction')) {
       this.#whole = { index: through, digest: this.digest };
     }
     return true;
@@ -230,7 +230,7 @@ class ModelMachine implements SimulatedMachine {
   ask(op: Op, settle: Settle<Answered>): void {
     const version = this.#applied;
     const view = this.#cells.view();
-    // Of the state that is read: a copy may take its place meanwhile.
+    // Capture this now, because a snapshot may replace the state during the read.
     const damaged = this.#damaged;
     const isSafe =
       this.#keeps('readers see one version') && this.#keeps('readers see committed values');
@@ -310,9 +310,9 @@ class ModelMachine implements SimulatedMachine {
     if (this.#held.size > REMEMBERED_MAX && oldest !== undefined) this.#held.delete(oldest);
   }
 
-  /** An entry on top of the newest state, which it makes newer. */
+  /** Creates an entry on top of the newest state, and advances that state's digest. */
   #entry(entry: Omit<ModelEntry, 'on'>): Uint8Array {
-    const on = this.#keeps('entries stand on the newest state') ? this.#newest : this.digest;
+    const on = this.#keeps('entries build on the newest state') ? this.#newest : this.digest;
     const data = encodeModelEntry({ on, ...entry });
     this.#newest = modelDigestOf(data);
     this.#ahead++;
@@ -352,7 +352,7 @@ class ModelMachine implements SimulatedMachine {
 
   #onDamage(): DamagedError {
     this.onDamaged();
-    return new DamagedError('A page of the database is not what was written');
+    return new DamagedError('A database page is corrupted');
   }
 
   #encode(): Uint8Array {
@@ -381,14 +381,14 @@ class ModelMachine implements SimulatedMachine {
     return this.#broken !== rule;
   }
 
-  /** Does what a thread or the disk does, some time later. */
+  /** Runs `run` after a random delay, to simulate a worker thread or disk I/O. */
   #later(run: () => void): void {
     const { events, life, draw, setup } = this.#around;
     events.at(life.time + 0.02 + draw.exponential(setup.machineMs), life, run);
   }
 }
 
-/** What the operation reads and writes does not depend on the requests. */
+/** Yields only BEGIN and COMMIT. The model runs the whole operation in the last request. */
 function* emptySteps(): Steps {
   yield ['BEGIN'];
   yield ['COMMIT'];

@@ -1,11 +1,11 @@
 /**
- * What clients do and what must come of it: a tiny database with registers, lists, a set of unique
+ * The reference model for client operations: a tiny database with registers, lists, a set of unique
  * numbers and a bank, all kept as numbers in named cells. The model machine runs operations on its
- * cells; the judges run the same operations, in the order of the log, on cells of their own.
+ * cells; the checkers run the same operations, in the order of the log, on cells of their own.
  */
 import { fold } from './random.ts';
 
-/** Something a client asks for. Keys are small texts; values are unique within a run. */
+/** A client operation. Keys are short strings; values are unique within a run. */
 export type Op =
   | { readonly kind: 'write'; readonly key: string; readonly value: number }
   /** Writes `value` if the register holds `expect`. */
@@ -23,17 +23,17 @@ export type Op =
   | { readonly kind: 'count' }
   | { readonly kind: 'total' };
 
-/** What an operation answers: a value, a list, or whether it happened. */
+/** The result of an operation: a value, a list, or whether it took effect. */
 export type OpResult = number | boolean | null | readonly number[];
 
-/** Accounts of the bank and what each starts with. */
+/** The number of bank accounts, and the initial balance of each. */
 export const ACCOUNTS = 5;
 export const BALANCE_AT_START = 100;
 
-/** Sizes of what is inserted: several sectors, several pages, more than a segment. */
+/** Padding sizes for inserts: none, several sectors, several pages, or more than a segment. */
 const PADDING_BYTES = [0, 0, 0, 0, 700, 2500, 5000, 12_000];
 
-/** How many bytes come along with an inserted value, so that frames tear in many ways. */
+/** Returns the padding for an inserted value. Varied sizes produce varied torn writes. */
 export function paddingOf(value: number): number {
   return PADDING_BYTES[fold(7, value) % PADDING_BYTES.length] ?? 0;
 }
@@ -43,7 +43,7 @@ export function isRead(op: Op): boolean {
   return op.kind === 'read' || op.kind === 'list' || op.kind === 'count' || op.kind === 'total';
 }
 
-/** Where a database keeps its values. */
+/** The key-value storage that operations run on. */
 export interface Cells {
   get(cell: string): number | undefined;
   set(cell: string, value: number): void;
@@ -66,7 +66,7 @@ export function runOp(cells: Cells, op: Op): OpResult {
       return true;
     }
     case 'insert': {
-      // A set would hide what I11 looks for: the same command executed twice.
+      // Count inserts, so that I11 can detect a command that was executed twice.
       const times = cells.get(`i/${op.value}`) ?? 0;
       if (times === 0) cells.set('ids', (cells.get('ids') ?? 0) + 1);
       cells.set(`i/${op.value}`, times + 1);
@@ -97,7 +97,7 @@ export function runOp(cells: Cells, op: Op): OpResult {
   }
 }
 
-/** The state that operations lead to, for the judges. */
+/** The reference state, which the checkers use to compute expected results. */
 export class Model {
   readonly #cells = new Map<string, number>();
 

@@ -3,18 +3,18 @@ import { type Mutation, MUTATIONS } from './mutations.ts';
 import { drawPlan } from './plan.ts';
 import { run } from './run.ts';
 
-/** How a deliberate bug was found, or not. */
+/** The result of searching for one deliberate bug. */
 export interface Proof {
   readonly name: string;
-  /** The seed that found it, counted from 1; null when none of its seeds did. */
+  /** The first seed that detected the bug; null if none did. */
   readonly found: number | null;
-  /** The invariant it broke. */
+  /** The invariant that the bug violated. */
   readonly by: string;
 }
 
 /**
- * Runs seeds until one finds the bug, and no further than it says. That one must hold without the
- * bug: else it proves nothing.
+ * Runs up to `seedsMax` seeds until one detects the bug. That seed must pass without the bug, or it
+ * would prove nothing.
  */
 export function findMutation(mutation: Mutation, seedsMax: number = mutation.seeds): Proof {
   for (let seed = 1; seed <= seedsMax; seed++) {
@@ -22,7 +22,7 @@ export function findMutation(mutation: Mutation, seedsMax: number = mutation.see
     const protocol = mutation.setup?.chain === undefined ? 'raft' : 'chain';
     const plan = drawPlan(seed, { protocol, ...(nodes === undefined ? {} : { nodes }) });
     const setup = { ...plan.setup, ...mutation.setup };
-    // After the healing, stability counts: a fault would be found without the bug, too.
+    // Drop faults after healing: they would fail the stability check even without the bug.
     const faults = [...plan.faults, ...(mutation.faults ?? [])]
       .filter(({ at }) => at < setup.safetyMs)
       .toSorted((l, r) => l.at - r.at);
@@ -30,13 +30,13 @@ export function findMutation(mutation: Mutation, seedsMax: number = mutation.see
     const { failure } = run(bent, { mutation });
     if (failure === null) continue;
     const healthy = run(bent).failure;
-    assert(healthy === null, () => `Without ${mutation.name}, too: ${healthy?.message}`);
+    assert(healthy === null, () => `Also fails without ${mutation.name}: ${healthy?.message}`);
     return { name: mutation.name, found: seed, by: failure.invariant };
   }
   return { name: mutation.name, found: null, by: '' };
 }
 
-/** Finds those whose names begin with `name`, or all, and prints them; whether none escaped. */
+/** Tests all mutations, or those starting with `name`. Returns whether each was detected. */
 export function proveMutations(name: string | null): boolean {
   const chosen = MUTATIONS.filter((mutation) => mutation.name.startsWith(name ?? ''));
   let escaped = 0;

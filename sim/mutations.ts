@@ -1,7 +1,7 @@
 import type { NodeId } from '../src/base/ids.ts';
 /**
- * Deliberate bugs. Each is switched on by name, here and nowhere else, by bending what goes in and
- * out of the real code; a simulator is worth what it finds of them.
+ * Deliberate bugs, used to test that the simulator detects real ones. Each is enabled by name and
+ * works by intercepting the inputs and outputs of the production code.
  */
 import type { NodeHost } from '../src/host/node-host.ts';
 import type { NodeJournal } from '../src/host/node-ports.ts';
@@ -25,39 +25,39 @@ import { storageMutations } from './mutations/storage.ts';
 import type { Fault, Setup } from './plan.ts';
 import type { Found } from './watch.ts';
 
-/** A node that is bent. */
+/** The node that a mutation is applied to. */
 export interface Bent {
   readonly number: number;
   readonly id: NodeId;
 }
 
-/** A deliberate bug: any of these hooks, on every node. */
+/** A deliberate bug. Its hooks are applied on every node. */
 export interface Mutation {
   readonly name: string;
-  /** What is wrong, in the words of the rule that is broken. */
+  /** A description of the faulty behaviour. */
   readonly what: string;
-  /** It is found within this many seeds. */
+  /** The bug must be detected within this many seeds. */
   readonly seeds: number;
-  /** What a run needs for the bug to matter. */
+  /** Setup overrides that are needed to trigger the bug. */
   readonly setup?: Partial<Setup>;
-  /** What goes wrong besides, so that its moment comes. */
+  /** Additional faults that are needed to trigger the bug. */
   readonly faults?: readonly Fault[];
   /** The rule that the model machine breaks. */
   readonly breaks?: MachineRule;
-  /** Bends the page versions of the real machine, which the setup must name. */
+  /** Patches the page versions. Requires a setup with the SQLite state machine. */
   pages?(versions: PageVersions): void;
-  /** Invariants that are not asked: others find the bug, too. */
+  /** Invariants to skip, to show that the others also detect the bug. */
   readonly unasked?: readonly string[];
-  /** Bends the disk itself, once. */
+  /** Patches the machine's disk, once per run. */
   machineDisk?(disk: MachineDisk, bent: Bent): void;
   disk?(disk: Disk, bent: Bent): Disk;
-  /** What recovery hands to the core, after the invariants saw the truth. */
+  /** Alters the recovered state for the core, after the invariants have seen the original. */
   restored?(found: Found | null, bent: Bent): Found | null;
   journal?(journal: NodeJournal, bent: Bent): NodeJournal;
   machine?(machine: Machine, bent: Bent): Machine;
   core?(raft: Raft, bent: Bent): void;
   replica?(replica: Replica, bent: Bent): void;
-  /** The same of the second group. */
+  /** Like `replica`, for the second group. */
   second?(replica: Replica, bent: Bent): void;
   host?(host: NodeHost, bent: Bent): void;
 }

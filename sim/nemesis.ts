@@ -7,13 +7,13 @@ import { damagePage, verify } from './damage.ts';
 import type { SimulatedNode } from './node.ts';
 import type { Crash, Fault, Target } from './plan.ts';
 
-/** Voters below which nobody is taken out, so that something is left to test. */
+/** Voters are not removed below this count, so that the run still tests replication. */
 const VOTERS_MIN = 3;
 
 /** How long an operator waits for a change of membership. */
 const OPERATOR_TIMEOUT_MS = 5000;
 
-/** Makes a plan's faults happen. */
+/** Injects the faults of a plan. */
 export class Nemesis {
   readonly #cluster: Cluster;
   #healed = false;
@@ -22,7 +22,7 @@ export class Nemesis {
     this.#cluster = cluster;
   }
 
-  /** Puts every fault of `faults` on the calendar. */
+  /** Schedules each fault in the event queue. */
   schedule(faults: readonly Fault[]): void {
     const { events } = this.#cluster;
     for (const fault of faults) {
@@ -38,7 +38,7 @@ export class Nemesis {
     }
   }
 
-  /** Everything is well again: no bad weather, good disks, right clocks, all processes run. */
+  /** Clears all network, disk and clock faults, and restarts stopped processes. */
   heal(): void {
     const { weather, nodes, events, setup } = this.#cluster;
     this.#healed = true;
@@ -212,7 +212,7 @@ export class Nemesis {
     }
   }
 
-  /** Strikes now, or in the middle of the next sync of `node`. */
+  /** Calls `strike` in the middle of the next sync of `node`, or immediately if `node` is null. */
   #strikeAt(node: SimulatedNode | null, strike: () => void): void {
     const { events } = this.#cluster;
     if (node === null) strike();
@@ -267,7 +267,7 @@ export class Nemesis {
         node.taint();
         const journal = (path: string): boolean => /\/journal\//.test(path);
         const any = (path: string): boolean => /\/journal\/|\/meta$|\/snapshots\//.test(path);
-        // Mostly where it hurts most; at one time in eight anywhere.
+        // Usually corrupt the journal; one bit flip in eight may hit any file.
         const everywhere = fault.how === 'bit-flip' && fault.at % 8 === 0;
         const hit = node.disk.damage(fault.how, everywhere ? any : journal);
         this.#cluster.trace(node.number, 'bf', hit ?? 'nothing to hit');
@@ -291,7 +291,7 @@ export class Nemesis {
       case 'add': {
         const node = this.#find(fault.node);
         if (node === null) return;
-        // Removed, and its data directory emptied: the documented way back.
+        // As documented, a node may rejoin once it has been removed and wiped.
         const members = this.#cluster.leader()?.watched.core?.config.members ?? [];
         const isOut = members.length > 0 && !members.some(({ id }) => id === node.id);
         if (node.wiped && isOut) node.retired = false;
@@ -305,7 +305,7 @@ export class Nemesis {
           if (!ok) return;
           count('removals');
           node.retired = true;
-          // It learns of it, or not; after a while the operator switches it off.
+          // The operator stops the node later, whether or not it has learned of its removal.
           this.#later(3000, () => {
             if (node.retired && node.life !== null) node.crash('process');
           });
@@ -353,7 +353,7 @@ export class Nemesis {
     this.#cluster.bootLater(node, downMs);
   }
 
-  /** Asks through a node that does not lead, as an operator's tool may. */
+  /** Sends a request to the leader through another node, as an operator's tool might. */
   #askLeader(topic: number, body: object, done: (ok: boolean) => void): void {
     const leader = this.#cluster.leader();
     const asker = this.#cluster.nodes.find(
@@ -379,14 +379,14 @@ export class Nemesis {
     );
   }
 
-  /** Whether what is left is a majority of whole disks, with one to spare. */
+  /** Whether removing `node` leaves a majority of intact disks, plus one spare. */
   #mayRemove(node: SimulatedNode): boolean {
     const config = this.#cluster.leader()?.watched.core?.config;
     if (config === undefined || !config.voters.includes(node.id)) return false;
     return config.voters.length > (this.#cluster.isSpoiled ? VOTERS_MIN + 1 : VOTERS_MIN);
   }
 
-  /** Whether a disk that lies would be one too many: the group has shrunk, or is not known. */
+  /** Whether disk corruption must be skipped: the group is too small, changing, or leaderless. */
   #isCareful(): boolean {
     const config = this.#cluster.leader()?.watched.core?.config;
     if (config === undefined || config.votersOutgoing.length > 0) return true;

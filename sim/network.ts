@@ -1,7 +1,7 @@
 /**
- * The simulated network: connections like TCP's between processes, with two ways each that keep
- * their order, over links that lose, repeat, delay, reorder and cut as the weather says. A raft
- * message may be repeated and overtaken, which its receiver must bear; calls are never repeated.
+ * The simulated network. Processes have TCP-like connections with two ordered channels each. Links
+ * lose, duplicate, delay, reorder or block packets according to `Weather`. Raft messages may be
+ * duplicated and reordered; calls are never duplicated.
  */
 import type { Address, NodeId } from '../src/base/ids.ts';
 import { channelOf } from '../src/peer/codec.ts';
@@ -12,24 +12,24 @@ import { type Chance, type Draw, STREAM, toBelow, toExponential } from './random
 import type { Weather } from './weather.ts';
 import { isOfCore, throughCodec } from './wire.ts';
 
-/** A connection on which nothing was heard for this long is dead (as in `peer/limits.ts`). */
+/** A connection is closed after this long without traffic (as in `peer/limits.ts`). */
 const SILENCE_MS = 5000;
 
-/** Waits between attempts to connect: the first, and the longest. */
+/** The initial and maximum delay between connection attempts. */
 const BACKOFF_MS_MIN = 20;
 const BACKOFF_MS_MAX = 1000;
 const REFUSED_BACKOFF_MS = 1000;
 
-/** When what nobody flushed leaves: at the end of a turn of the event loop. */
+/** Unflushed packets are sent after this delay, at the end of the event loop turn. */
 const FLUSH_MS = 0.02;
 
-/** How long it takes until a connection notices a loss. */
+/** The delay before a lost packet is retransmitted. */
 const RETRANSMISSION_MS = 250;
 
-/** One packet in this many takes the way through the real codec. */
+/** One in this many packets is encoded and decoded with the real codec. */
 const CODEC_ONE_IN = 8;
 
-/** What the simulator watches. */
+/** Callbacks through which the simulator observes network traffic. */
 export interface NetworkObserver {
   onSent(from: Life, to: NodeId, packet: Packet): void;
   onDelivered(to: Life, from: NodeId, packet: Packet): void;
@@ -40,7 +40,7 @@ export interface NetworkObserver {
 interface End {
   readonly transport: SimulatedTransport;
   open: boolean;
-  /** When the last packet of each channel arrives here: order holds within a channel. */
+  /** The arrival time of the last packet on each channel, used to keep packets in order. */
   readonly lastArrival: { control: number; bulk: number };
 }
 
@@ -48,11 +48,11 @@ interface End {
 interface Connection {
   readonly dialler: End;
   readonly acceptor: End;
-  /** The caller gave up waiting for the other side. */
+  /** The connecting side timed out during the handshake. */
   givenUp: boolean;
 }
 
-/** All machines' network. */
+/** The network that connects all simulated machines. */
 export class Network {
   readonly events: Events;
   readonly weather: Weather;
@@ -73,7 +73,7 @@ export class Network {
     this.observer = options.observer;
   }
 
-  /** A transport for one life of a process. */
+  /** Creates the transport of a newly started process. */
   attach(life: Life, hello: Hello): SimulatedTransport {
     return new SimulatedTransport(this, life, {
       hello,
@@ -85,18 +85,18 @@ export class Network {
     this.#listening.set(address, transport);
   }
 
-  /** Who listens there, if anybody alive does. */
+  /** Returns the running transport that listens on `address`, or null. */
   at(address: Address): SimulatedTransport | null {
     const transport = this.#listening.get(address);
     return transport !== undefined && transport.life.alive ? transport : null;
   }
 
-  /** Transports that listen and live. */
+  /** Returns the listening transports of all running processes. */
   transports(): SimulatedTransport[] {
     return [...this.#listening.values()].filter(({ life }) => life.alive);
   }
 
-  /** Decisions about the next packet from `from` to `to`: which number it has. */
+  /** Returns the random source for the next packet from `from` to `to`. */
   nextRoll(from: number, to: number): (aspect: number) => number {
     const pair = from * 64 + to;
     const count = (this.#counts.get(pair) ?? 0) + 1;
@@ -104,7 +104,7 @@ export class Network {
     return (aspect) => this.#chance.roll(STREAM.link, pair * 8 + aspect, count);
   }
 
-  /** A process ended; with its machine, nobody is told. */
+  /** Closes a dead process's connections. If its machine died too, peers are not notified. */
   onLifeEnd(life: Life, withMachine: boolean): void {
     for (const transport of this.#listening.values()) {
       if (transport.life === life) transport.abandon(withMachine);
@@ -118,7 +118,7 @@ export class Network {
     }
   }
 
-  /** Connections over links that stay cut die of silence. */
+  /** Times out the connections between two machines if their link stays cut. */
   onCut(a: number, b: number): void {
     const at = this.events.now + SILENCE_MS;
     this.events.at(at, null, () => {
@@ -127,7 +127,7 @@ export class Network {
   }
 }
 
-/** The transport of one process: `src/peer/tcp.ts` is the real twin. */
+/** The transport of one simulated process. The real implementation is in `src/peer/tcp.ts`. */
 export class SimulatedTransport implements Transport {
   readonly life: Life;
   readonly #network: Network;
@@ -179,7 +179,7 @@ export class SimulatedTransport implements Transport {
     if (!this.#peers.has(to)) return false;
     this.#outbox.push({ to, packet });
     if (!this.#flushSoon) {
-      // For who sends outside the driver's turn and does not flush.
+      // Flush automatically, for callers that send outside the driver's turn.
       this.#flushSoon = true;
       this.#network.events.at(this.life.time + FLUSH_MS, this.life, () => {
         this.#flushSoon = false;
@@ -220,7 +220,7 @@ export class SimulatedTransport implements Transport {
     return Promise.resolve();
   }
 
-  /** The process is gone; the other ends learn it soon, or by silence. */
+  /** Drops all connections after a crash. Peers notice promptly, or by timeout if `silently`. */
   abandon(silently: boolean): void {
     for (const { connection } of this.#peers.values()) {
       const other = this.#otherEnd(connection);
@@ -241,7 +241,7 @@ export class SimulatedTransport implements Transport {
     }
   }
 
-  /** The other end of `connection` is gone. */
+  /** Handles the closing of `connection` by the other side. */
   onEnded(connection: Connection): void {
     const end = this.#ownEnd(connection);
     if (!end.open) return;
@@ -255,13 +255,13 @@ export class SimulatedTransport implements Transport {
     }
   }
 
-  /** What this process says to a hello; null to go on. */
+  /** Returns the reason for rejecting a peer's handshake, or null to accept it. */
   judge(peer: Hello): string | null {
     if (peer.id === this.#hello.id) return `${peer.id} is the id of the other node as well`;
     return this.#events === null ? 'not listening' : this.#events.admit(peer);
   }
 
-  /** A handshake went well: packets can flow from now on. */
+  /** Registers a connection after a successful handshake. */
   onOpened(connection: Connection, hello: Hello): void {
     const before = this.#peers.get(hello.id);
     if (before !== undefined) {
@@ -292,7 +292,7 @@ export class SimulatedTransport implements Transport {
     const isLost = weather.lossPercent > 0 && toBelow(roll(0), 100) < weather.lossPercent;
     if (isLost && mayRepeat) return;
     const delay =
-      // A connection repeats what got lost; only who floods it loses for good.
+      // A lost packet is retransmitted, as in TCP, so it only arrives late.
       (isLost ? RETRANSMISSION_MS : 0) +
       weather.delayMsMin +
       toExponential(roll(1), weather.delayMsMean) +
@@ -324,7 +324,7 @@ export class SimulatedTransport implements Transport {
     events.at(parcel.arrives, transport.life, () => {
       if (!end.open || this.life.diedAt < parcel.departs) return;
       if (weather.isCut(this.life.node, transport.life.node)) {
-        // What a connection promised to deliver is sent again until the connection is given up.
+        // Retransmit until the connection closes. Only consensus messages may be dropped.
         const arrives = events.now + RETRANSMISSION_MS;
         if (!isOfCore(parcel.packet)) this.#deliver(end, { ...parcel, arrives });
         return;
@@ -380,7 +380,7 @@ export class SimulatedTransport implements Transport {
     this.#open(connection, other);
   }
 
-  /** The side that was called can send first; what it sends arrives after the caller is ready. */
+  /** Opens the accepting side first. Its packets arrive after the connecting side is ready. */
   #open(connection: Connection, other: SimulatedTransport): void {
     const { events } = this.#network;
     const { hello } = this;

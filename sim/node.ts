@@ -26,18 +26,18 @@ export interface Surroundings {
   readonly network: Network;
   readonly setup: Setup;
   readonly kind: MachineKind;
-  /** The main group first. */
+  /** The replication groups, starting with the main group. */
   readonly groups: readonly SimulatedGroup[];
   readonly mutation: Mutation | null;
   readonly count: (counter: Counter) => void;
   readonly trace: (node: number, sign: string, detail: string) => void;
 }
 
-/** How a process ended by itself. */
+/** The error with which a process exited. */
 export interface Ending {
   readonly code: string;
   readonly message: string;
-  /** It did not come up. */
+  /** Whether the process failed during startup. */
   readonly isStart: boolean;
 }
 
@@ -48,17 +48,17 @@ export class SimulatedNode {
   readonly address: Address;
   readonly disk: MachineDisk;
   readonly clock: MachineClock;
-  /** What it has of each group. */
+  /** The node's state for each group. */
   readonly seats: readonly Seat[];
   readonly role: Role;
-  /** Addresses to find the cluster by, and how many make it. */
+  /** The addresses to join, and the number of nodes needed to bootstrap the cluster. */
   readonly join: readonly Address[];
   readonly expect: number;
-  /** An operator took it out, or it must not come back: nobody starts it again. */
+  /** The node was removed or has failed permanently, and is not restarted. */
   retired = false;
-  /** Its disk was emptied since it last belonged to the cluster. */
+  /** The node's disk was wiped since it was last a member. */
   wiped = false;
-  /** Called when the process is up, and when it ends by itself. */
+  /** Called when the process has started, and when it exits with an error. */
   onUp: () => void = () => {};
   onEnding: (ending: Ending) => void = () => {};
   readonly #around: Surroundings;
@@ -83,7 +83,7 @@ export class SimulatedNode {
     this.id = `n${number + 1}`;
     this.address = addressOf(number);
     const hasWitness = setup.witness === true && setup.groups === 2 && setup.nodes >= 3;
-    // The one whose disk may lie: what it loses are no data.
+    // The witness is the node whose disk may be corrupted, because it stores no data.
     this.role = hasWitness && number === setup.nodes - 1 ? 'witness' : 'voter';
     this.join = options.join;
     this.expect = options.expect;
@@ -107,7 +107,7 @@ export class SimulatedNode {
     return this.#process?.calls ?? null;
   }
 
-  // Of the main group.
+  // Shortcuts to the node's state for the main group.
 
   get watched(): WatchedNode {
     return this.#main.watched;
@@ -125,12 +125,12 @@ export class SimulatedNode {
     return this.#main.machine;
   }
 
-  /** What the process takes for the time; null when none runs. */
+  /** The process's clock reading; null if no process is running. */
   now(): number | null {
     return this.#process?.clock.now() ?? null;
   }
 
-  /** A fault beyond crashes touches its disk. */
+  /** Marks the disk as corrupted, which exempts it from durability checks. */
   taint(): void {
     for (const { watched } of this.seats) watched.tainted = true;
   }
@@ -160,7 +160,7 @@ export class SimulatedNode {
     }
   }
 
-  /** The process dies at once; with the machine, what was not synced may be lost. */
+  /** Kills the process. With `machine`, also cuts the power, so unsynced writes may be lost. */
   crash(how: 'process' | 'machine'): void {
     const { events, network } = this.#around;
     if (this.#life !== null) {
@@ -177,7 +177,7 @@ export class SimulatedNode {
     }
   }
 
-  /** The machine gets an empty disk. */
+  /** Replaces the machine's disk with an empty one. */
   wipe(): void {
     this.wiped = true;
     this.disk.wipe();

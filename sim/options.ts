@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util';
 
-/** What the command line asks for. */
+/** The simulator's command-line options. */
 export interface SimOptions {
   readonly mode: 'soak' | 'seed' | 'mutations' | 'replay';
   readonly seconds: number;
@@ -17,23 +17,23 @@ export interface SimOptions {
   readonly workers: number;
 }
 
-/** How to use it. */
+/** The help text. */
 export const USAGE = `npm run sim -- [options]
-  --seconds N     run seeds for so long (60)
-  --from N        first seed (drawn from the calendar)
+  --seconds N     run seeds for this many seconds (60)
+  --from N        first seed (default: from the current time)
   --seed N        run one seed twice and compare the traces
-  --nodes N       this many founders instead of a drawn number
+  --nodes N       number of initial nodes (default: random)
   --machine M     model or sqlite (model)
   --protocol P    raft, or chain for a chain beside the cluster's group (raft)
-  --shrink        make what fails small
+  --shrink        minimize a failing plan
   --replay FILE   run a saved plan
-  --mutation M    with one deliberate bug
+  --mutation M    inject one deliberate bug
   --mutations     find every deliberate bug
   --workers N     processes (2)
   --nightly       a counter of zero is a failure
   --verbose       print every event`;
 
-/** Reads the command line. @throws {TypeError} when it is not one */
+/** Parses the command line. @throws {TypeError} if an option is invalid */
 export function parseOptions(args: readonly string[], today: number): SimOptions {
   const { values } = parseArgs({
     args: [...args],
@@ -54,10 +54,10 @@ export function parseOptions(args: readonly string[], today: number): SimOptions
     },
   });
   if (values.machine !== 'model' && values.machine !== 'sqlite') {
-    throw new TypeError(`--machine is model or sqlite, not ${values.machine}`);
+    throw new TypeError(`--machine must be model or sqlite, not ${values.machine}`);
   }
   if (values.protocol !== 'raft' && values.protocol !== 'chain') {
-    throw new TypeError(`--protocol is raft or chain, not ${values.protocol}`);
+    throw new TypeError(`--protocol must be raft or chain, not ${values.protocol}`);
   }
   const mode = values.mutations
     ? 'mutations'
@@ -84,6 +84,6 @@ export function parseOptions(args: readonly string[], today: number): SimOptions
 
 function numberOf(text: string, name: string): number {
   const number = Number(text);
-  if (!Number.isFinite(number)) throw new TypeError(`--${name} is a number, not ${text}`);
+  if (!Number.isFinite(number)) throw new TypeError(`--${name} must be a number, not ${text}`);
   return number;
 }

@@ -3,7 +3,7 @@ import { DamagedError, type SimulatedMachine } from './machine-kind.ts';
 import { Model, type Op, sameResult } from './model.ts';
 import type { Truth } from './truth.ts';
 
-/** The state that the one log leads to, to hold machines against. */
+/** Computes the expected state from the committed log, for comparison with state machines. */
 export class Oracle {
   readonly #truth: Truth;
   readonly #questions: readonly Op[];
@@ -23,7 +23,7 @@ export class Oracle {
     ];
   }
 
-  /** What `machine` answers wrongly; null when nothing, or when it finds that it is damaged. */
+  /** Describes the first wrong answer of `machine`; null if none, or if it detects corruption. */
   faultOf(machine: SimulatedMachine): string | null {
     const model = this.#modelAt(machine.applied);
     try {

@@ -1,16 +1,16 @@
 import type { Crash, Fault, PartitionStyle, Setup, Target } from './plan.ts';
 import { type Chance, type Draw, STREAM } from './random.ts';
 
-/** How a kind of fault is drawn. */
+/** How faults of one kind are randomly generated. */
 interface Kind {
-  /** Of 100 seeds, how many have this kind at all (swarm testing: all at once hides bugs). */
+  /** The percentage of seeds that enable this kind (swarm testing: enabling all hides bugs). */
   readonly percent: number;
-  /** Mean time between two of them, milliseconds. */
+  /** The mean time between two faults of this kind, in milliseconds. */
   readonly everyMs: number;
   draw(draw: Draw, at: number, setup: Setup): Fault | readonly Fault[] | null;
 }
 
-/** The kinds of faults there are. Their order is their random stream: append only. */
+/** All fault kinds. The position selects the random stream, so add new kinds at the end. */
 const KINDS: readonly Kind[] = [
   {
     percent: 60,
@@ -127,7 +127,7 @@ const KINDS: readonly Kind[] = [
       at,
       node: draw.below(setup.nodes),
       forMs: draw.between(1000, 8000),
-      // A lease reckons with five percent (rho); without leases clocks may do what they like.
+      // Leases tolerate 5% clock drift (rho). Without leases, any drift must be safe.
       percent:
         setup.leases || setup.chain !== undefined
           ? draw.between(98, 103)
@@ -269,7 +269,7 @@ const KINDS: readonly Kind[] = [
   },
 ];
 
-/** Draws what goes wrong, in the order of time. */
+/** Generates the random faults of a run, in time order. */
 export function drawFaults(chance: Chance, setup: Setup): Fault[] {
   const faults: Fault[] = [];
   KINDS.forEach((kind, number) => {
@@ -286,21 +286,21 @@ export function drawFaults(chance: Chance, setup: Setup): Fault[] {
   return faults.sort((left, right) => left.at - right.at);
 }
 
-/** The only node whose disk may lie or be replaced: a majority keeps what it acknowledged. */
+/** The only node whose disk may be corrupted or wiped, so that a majority keeps its data. */
 function lyingNode(setup: Setup): number {
   return setup.nodes - 1;
 }
 
 function drawLie(draw: Draw, at: number, setup: Setup): Fault | null {
-  // A group of one or two has no majority without the node whose disk lies.
+  // A group of one or two has no majority without the node whose disk is corrupted.
   if (setup.nodes < 3) return null;
   const how = draw.pick(['bit-flip', 'lost', 'misdirected'] as const);
   return { kind: 'disk-lies', at, node: lyingNode(setup), how };
 }
 
-/** A page is damaged; at times on the leader, at times just before a restart. */
+/** Corrupts a database page, sometimes on the leader and sometimes just before a restart. */
 function drawDamage(draw: Draw, at: number, setup: Setup): readonly Fault[] | null {
-  // A single node has nobody to copy from.
+  // A single node has no peer to recover from.
   if (setup.nodes < 2) return null;
   const node = lyingNode(setup);
   const restart: Fault = {
@@ -313,7 +313,7 @@ function drawDamage(draw: Draw, at: number, setup: Setup): readonly Fault[] | nu
   };
   return [
     ...(draw.percent(50) ? [{ kind: 'transfer' as const, at, to: node }] : []),
-    // Before its first checkpoint there is nothing on the disk to damage.
+    // Force a checkpoint, so that there is a database file to corrupt.
     { kind: 'compact', at: at + 100, node },
     { kind: 'damage', at: at + 400, node },
     ...(draw.percent(40) ? [restart] : []),
@@ -321,8 +321,8 @@ function drawDamage(draw: Draw, at: number, setup: Setup): readonly Fault[] | nu
 }
 
 /**
- * The worst moment for a disk to lie: one follower sleeps, the liar makes the majority, loses what
- * it acknowledged, and then only it and the sleeper are left to elect a leader.
+ * The worst case for disk corruption: one follower is isolated, the other acknowledges entries and
+ * then loses them, and only these two are left to elect a leader.
  */
 function drawBetrayal(draw: Draw, at: number, setup: Setup): readonly Fault[] | null {
   if (setup.nodes !== 3) return null;
@@ -407,10 +407,10 @@ function isCut(
     case 'one-way':
       return i < half && j >= half;
     case 'bridge':
-      // The first sees everybody; the others see only their side and the first.
+      // The first node reaches all nodes; the others reach only their side and the first.
       return i !== 0 && j !== 0 && i <= count / 2 !== j <= count / 2;
     case 'ring': {
-      // Each sees its neighbours: a majority for each, the same for none.
+      // Each node reaches only its neighbours, so each sees a different majority.
       const distance = Math.min((i - j + count) % count, (j - i + count) % count);
       return distance > Math.max(1, Math.floor(count / 4));
     }

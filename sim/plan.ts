@@ -1,6 +1,6 @@
 /**
- * Everything that will go wrong in a run, drawn up front from the seed and written down: a plan can
- * be printed, saved, shortened and run again.
+ * A plan lists all faults of a run. It is generated from the seed in advance, so it can be printed,
+ * saved, shrunk and replayed.
  */
 import type { ChainPolicy, Protocol } from '../src/base/chain-policy.ts';
 import type { SyncMode } from '../src/storage/sync-policy.ts';
@@ -10,13 +10,13 @@ import { Chance, type Draw, STREAM } from './random.ts';
 /** A node by its number, or the node that has this position when the fault strikes. */
 export type Target = number | 'leader' | 'head' | 'middle' | 'tail';
 
-/** One thing that goes wrong, or that an operator does. Times are virtual milliseconds. */
+/** A fault or an operator action. Times are virtual milliseconds. */
 export type Fault = { readonly at: number } & (
   | {
       readonly kind: 'partition';
       readonly forMs: number;
       readonly style: PartitionStyle;
-      /** Ordered pairs that are cut. */
+      /** The directed links to cut. */
       readonly cuts: readonly (readonly [from: number, to: number])[];
     }
   | { readonly kind: 'isolate'; readonly forMs: number; readonly node: Target; readonly way: Way }
@@ -41,7 +41,7 @@ export type Fault = { readonly at: number } & (
       readonly node: Target;
       readonly how: Crash;
       readonly downMs: number;
-      /** Waits for the next sync and strikes in the middle of it. */
+      /** Delay the crash until the middle of the next sync. */
       readonly midSync: boolean;
     }
   | {
@@ -72,50 +72,50 @@ export type Fault = { readonly at: number } & (
       readonly node: Target;
       readonly operation: 'sync' | 'write' | 'directory';
     }
-  /** The one machine whose disk lies: the budget of faults beyond crashes. */
+  /** Silent disk corruption. It affects at most one node per run. */
   | {
       readonly kind: 'disk-lies';
       readonly node: number;
       readonly how: 'bit-flip' | 'lost' | 'misdirected';
     }
   | { readonly kind: 'transfer'; readonly to: number | null }
-  /** An operator sets the order of the chain; empty: the coordinator chooses. */
+  /** An operator sets the order of the chain. If it is empty, the coordinator chooses. */
   | { readonly kind: 'chain-order'; readonly order: readonly number[] }
   | { readonly kind: 'add'; readonly node: number }
   | { readonly kind: 'remove'; readonly node: Target }
   | { readonly kind: 'wipe'; readonly node: number; readonly downMs: number }
   | { readonly kind: 'compact'; readonly node: Target }
-  /** A page of the database on one disk is not what was written: always the same node's. */
+  /** Corrupts a database page. It affects at most one node per run. */
   | { readonly kind: 'damage'; readonly node: number }
   /** An operator compares the content of all nodes. */
   | { readonly kind: 'verify'; readonly node: Target; readonly forMs: number }
-  /** Demotes `node` and promotes `other` if that is a learner; both at once go through joint. */
+  /** Demotes `node`, and promotes `other` if it is a learner. Doing both uses joint consensus. */
   | { readonly kind: 'reconfigure'; readonly node: number; readonly other: number }
 );
 
-/** What dies in a crash. */
+/** Whether a crash kills only the process or the whole machine. */
 export type Crash = 'process' | 'machine';
 
-/** What an isolated node can still do. */
+/** How a node is isolated: in both directions, or so that it can only send or only receive. */
 export type Way = 'both' | 'send-only' | 'receive-only';
 
 /** Shapes of a partition. */
 export type PartitionStyle = 'split' | 'bridge' | 'ring' | 'one-way' | 'random';
 
-/** How a cluster and its clients are before anything goes wrong. */
+/** The configuration of the cluster and its clients. */
 export interface Setup {
-  /** Nodes that make the cluster. */
+  /** The number of initial nodes. */
   readonly nodes: number;
-  /** Nodes that may be added later; numbered after the founders. */
+  /** The number of nodes that may be added later. They are numbered after the initial nodes. */
   readonly spares: number;
-  /** With the second one, which may sleep. */
+  /** The number of replication groups. The second group may be unloaded while idle. */
   readonly groups: 1 | 2;
-  /** The second one is a chain with this policy; missing: it uses Raft. */
+  /** If set, the second group uses chain replication with this policy instead of Raft. */
   readonly chain?: Partial<ChainPolicy>;
   readonly machine: 'model' | 'sqlite';
-  /** How long things go wrong. */
+  /** The duration of the phase in which faults are injected. */
   readonly safetyMs: number;
-  /** How long the cluster has, once everything is well again, to show that it is. */
+  /** The time allowed for the cluster to recover after all faults are healed. */
   readonly livenessMs: number;
   readonly clients: number;
   /** Mean pause of a client between two operations. */
@@ -123,13 +123,13 @@ export interface Setup {
   readonly keys: number;
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
-  /** Mean time of what a machine does beside the event loop: long commands, copies. */
+  /** The mean duration of background work, such as long-running commands and snapshots. */
   readonly machineMs: number;
   /** Mean time of a command on the event loop. */
   readonly executeMs: number;
-  /** Of 100 commands, how many are brought to their end on a thread, as several entries. */
+  /** The percentage of commands that finish on a worker thread and produce several entries. */
   readonly longPercent: number;
-  /** Entries in one append, and what may wait for a quorum: small, so that entries come alone. */
+  /** Size limits for one append and for uncommitted entries. Small values prevent batching. */
   readonly appendBytesMax: number;
   readonly uncommittedBytesMax: number;
   readonly compactBytes: number;
@@ -141,30 +141,30 @@ export interface Setup {
   readonly delayMsMin: number;
   readonly delayMsMean: number;
   readonly leases: boolean;
-  /** The last founder has no data of the second group, and votes there; missing: it has. */
+  /** If true, the last initial node is a witness: it votes in the second group but has no data. */
   readonly witness?: boolean;
-  /** How long nobody uses the second group before it sleeps; missing: it never does. */
+  /** The idle time after which the second group is unloaded. By default it never is. */
   readonly sleepAfterMs?: number;
   /**
-   * From here until everything is healed no client asks anything: what only a write would mend
-   * stays as it is. Null: they never rest.
+   * Clients pause from this time until healing, to expose problems that a new write would hide.
+   * Null means no pause.
    */
   readonly restFromMs?: number | null;
 }
 
-/** A run, complete: the same plan gives the same run. */
+/** The complete description of a run. The same plan always produces the same run. */
 export interface Plan {
   readonly seed: number;
   readonly setup: Setup;
   readonly faults: readonly Fault[];
 }
 
-/** What the caller fixes; everything else is drawn. */
+/** Setup fields fixed by the caller. All others are chosen randomly. */
 export type Wishes = Partial<Pick<Setup, 'nodes' | 'machine' | 'safetyMs' | 'leases'>> & {
   readonly protocol?: Protocol;
 };
 
-/** Draws the plan of a seed. */
+/** Generates the plan for a seed. */
 export function drawPlan(seed: number, wishes: Wishes = {}): Plan {
   const chance = new Chance(seed);
   const setup = drawSetup(chance.stream(STREAM.setup, 0), wishes);
@@ -210,7 +210,7 @@ function drawSetup(draw: Draw, { protocol, ...wishes }: Wishes): Setup {
     ...(protocol === 'chain' ? { groups: 2, chain } : {}),
   };
   if (setup.machine === 'model') return setup;
-  // Pages take more bytes than cells, in the log and in copies.
+  // SQLite pages are larger than the model's cells, so scale up the size limits.
   return {
     ...setup,
     compactBytes: setup.compactBytes * 2,

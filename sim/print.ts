@@ -1,15 +1,15 @@
 import type { Failure, Report } from './run.ts';
 import type { TraceEvent } from './trace.ts';
 
-/** What the two letters of a line mean. */
+/** The legend for the event codes in a trace. */
 export const LEGEND = `time in virtual ms, node, then:
   F  follows   P  pre-candidate   C  candidate   L  leads   N  learner (term, end of log, commit)
   <- received a message       cl a client's operation ended    cf configuration in force
-  ++ connected  -- lost       !! refused by a peer             lg said by the node's logger
-  up process starts  xx dies  ko ends by itself  no did not start
+  ++ connected  -- lost       !! refused by a peer             lg log message
+  up process starts  xx dies  ko exits with an error  no did not start
   lo power lost: what was left of unsynced writes   re starts as recovering   bf a bit flipped
-  in a snapshot was taken over   dm a damaged page was found   vf all nodes were compared
-  op an operator's wish ended    ** the plan strikes`;
+  in a snapshot was installed   dm a damaged page was found   vf all nodes were compared
+  op an operator request ended    ** a fault was injected`;
 
 /** One event as a line. */
 export function lineOf({ at, node, sign, detail }: TraceEvent): string {
@@ -18,7 +18,7 @@ export function lineOf({ at, node, sign, detail }: TraceEvent): string {
   return `${at.toFixed(2).padStart(10)} ${who} ${sign} ${text}`;
 }
 
-/** A failure as a person wants it: what broke, how it came to that, how to see it again. */
+/** Formats a failure: the last events, the violated invariant, and the command to reproduce it. */
 export function describeFailure(report: Report, failure: Failure, command: string): string {
   const { plan, hash } = report;
   return [

@@ -1,4 +1,4 @@
-/** One life of a process, put together from the product's own parts over simulated effects. */
+/** A simulated process: the production components on a simulated disk, clock and network. */
 import { must } from '../src/base/assert.ts';
 import { QuorliteError } from '../src/base/errors.ts';
 import type { GroupId } from '../src/base/ids.ts';
@@ -29,9 +29,9 @@ const DATA = '/data';
 /** Longer than any run. */
 const NEVER_MS = 1e9;
 
-/** What a process tells its machine. */
+/** Callbacks from a process to its simulated node. */
 export interface ProcessEvents {
-  /** It takes part, or looks for a cluster to take part in. */
+  /** The process has started, and is a member or is trying to join. */
   onUp(): void;
   onEnding(error: Error): void;
 }
@@ -47,17 +47,17 @@ export class NodeProcess {
   readonly #random: Draw;
   readonly #disk: Disk;
   readonly #storage: NodeStorage;
-  /** Of the groups that are in memory. */
+  /** Per-group state of the groups that are currently loaded. */
   readonly #executions = new Map<GroupId, Executions>();
   readonly #awake = new Map<GroupId, ClientPort>();
-  /** What waits until a group is awake. */
+  /** Callbacks that wait for a group to be loaded. */
   readonly #waiting: (() => void)[] = [];
   readonly #host: NodeHost | null = null;
 
   /**
-   * Opens its data directory; the rest follows on later turns.
+   * Opens the data directory. The rest of the startup is asynchronous.
    *
-   * @throws {QuorliteError} when it cannot
+   * @throws {QuorliteError} if the directory cannot be opened
    */
   constructor(
     node: SimulatedNode,
@@ -114,7 +114,7 @@ export class NodeProcess {
     });
   }
 
-  /** Holds what the disk gave back of a group against what was promised. */
+  /** Checks a group's recovered state against the writes that were reported as durable. */
   #recall(seat: Seat): void {
     const { count, trace } = this.#around;
     const { group, watched } = seat;
@@ -124,7 +124,7 @@ export class NodeProcess {
       trace(seat.number, 're', found.recovering);
     }
     group.watch.onRestart(watched, { found, pending: [...watched.pending] });
-    // What was only in the page cache is durable once recovery is through with it, and no earlier.
+    // Data that was only in the page cache becomes durable when recovery completes.
     group.watch.when(this.life, () => {
       watched.pending.length = 0;
       watched.handed.clear();
@@ -239,7 +239,7 @@ export class NodeProcess {
     );
   }
 
-  /** Takes part in another group as well, which the founder of the cluster has founded. */
+  /** Joins an additional group, which has the same founders as the cluster. */
   #enter(seat: Seat, cluster: Replica): void {
     const { groups, chains, founders } = must(this.#host, () => 'There is no node');
     const group = seat.group.id;
@@ -281,7 +281,7 @@ export class NodeProcess {
     };
   }
 
-  /** The node is a member: from now on it is watched, and has clients. */
+  /** Attaches the invariant checks and a client port once the node is a member of a group. */
   #takePart(id: GroupId, replica: Replica): void {
     const { setup } = this.#around;
     const seat = this.#node.seats.find((one) => one.group.id === id);
@@ -290,7 +290,7 @@ export class NodeProcess {
     const { group, machine } = seat;
     seat.replica = replica;
     this.#lookForLosses(seat, replica);
-    // The product has no options for these: its limits are of megabytes.
+    // Set these limits directly: in production they are fixed at several megabytes.
     const { appendBytesMax, uncommittedBytesMax } = setup;
     const { core } = replica;
     const limits = { appendBytesMax, uncommittedBytesMax };
@@ -320,7 +320,7 @@ export class NodeProcess {
     for (const go of this.#waiting.splice(0)) go();
   }
 
-  /** Damage where a database says which state it is may cost what the log begins after. */
+  /** Detects that the node discarded its log because the database header was corrupted. */
   #lookForLosses({ watched, group }: Seat, { core }: Replica): void {
     const mark = this.#storage.restored(group.id)?.mark?.index ?? 0;
     if (!watched.marred || mark === 0 || core.first > 1) return;

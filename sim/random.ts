@@ -5,7 +5,7 @@
  */
 import type { Random } from '../src/base/prng.ts';
 
-/** What a decision is about. Numbers are never given to another meaning: seeds stay stable. */
+/** The ids of the random streams. Never reassign a number, or existing seeds would change. */
 export const STREAM = {
   setup: 1,
   plan: 2,
@@ -44,7 +44,7 @@ export class Chance {
     return hash >>> 0;
   }
 
-  /** A generator of its own for (stream, a): its numbers depend on nothing that others draw. */
+  /** Returns an independent generator for (stream, a), unaffected by other generators. */
   stream(stream: StreamId, a: number): Draw {
     return new Draw(this, stream, a);
   }
@@ -87,7 +87,7 @@ export class Draw implements Random {
     return choices[this.below(choices.length)] as T;
   }
 
-  /** `items` in another order. */
+  /** Returns a shuffled copy of `items`. */
   shuffle<T>(items: readonly T[]): T[] {
     const shuffled = [...items];
     for (let i = shuffled.length - 1; i > 0; i--) {
@@ -97,7 +97,7 @@ export class Draw implements Random {
     return shuffled;
   }
 
-  /** Exponentially distributed with this mean, cut off at ten times of it. */
+  /** Exponentially distributed with this mean, capped at ten times the mean. */
   exponential(mean: number): number {
     return toExponential(this.uint32(), mean);
   }
@@ -108,7 +108,7 @@ export function toBelow(roll: number, bound: number): number {
   return Math.floor((roll / 4294967296) * bound);
 }
 
-/** Maps a 32-bit roll to an exponential distribution of this mean, cut off at ten times of it. */
+/** Maps a 32-bit roll to an exponential distribution with this mean, capped at 10 times it. */
 export function toExponential(roll: number, mean: number): number {
   return Math.min(10, -Math.log((roll + 1) / 4294967297)) * mean;
 }

@@ -1,4 +1,4 @@
-/** Clusters with a node that votes and has no data, as plans made by hand. */
+/** Handwritten plans for clusters with a witness, a node that votes but stores no data. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 

@@ -7,7 +7,7 @@ import { drawPlan, type Plan } from './plan.ts';
 import { run } from './run.ts';
 import { shrink } from './shrink.ts';
 
-/** Mutations that the first seeds find: a sample for every push, the rest is `--mutations`. */
+/** A sample of mutations that the first seeds detect. `--mutations` runs all of them. */
 const QUICK = [
   'promise-before-durable',
   'lose-hard-state',
@@ -24,7 +24,7 @@ test('run() holds every invariant for the first seeds', () => {
   }
 });
 
-test('run() gives the same trace twice, and another for another seed', () => {
+test('run() produces the same trace for one seed, and another for another seed', () => {
   const plan = drawPlan(2);
   assert.equal(run(plan).hash, run(plan).hash);
   assert.notEqual(run(plan).hash, run(drawPlan(3)).hash);
@@ -51,7 +51,7 @@ for (const name of QUICK) {
   });
 }
 
-test('shrink() leaves a plan that a person can read, and that fails alike', () => {
+test('shrink() returns a short plan with the same failure', () => {
   const mutation = MUTATIONS.find(({ name }) => name === 'forget-term-at-restart');
   assert.ok(mutation !== undefined);
   const plan = drawPlan(findMutation(mutation).found ?? 0);

@@ -1,7 +1,7 @@
 /**
- * One run: a cluster, its clients and a plan. First safety: whatever happens, no invariant breaks.
- * Then everything is healed, and liveness: the cluster must recover by itself, serve everyone, and
- * agree to the last byte.
+ * Runs one plan in two phases. In the safety phase, faults are injected and no invariant may be
+ * violated. In the liveness phase, all faults are healed, and the cluster must recover, serve all
+ * clients and converge to identical state.
  */
 import { AssertionError } from '../src/base/assert.ts';
 import { Cluster } from './cluster.ts';
@@ -17,27 +17,27 @@ import type { TraceEvent } from './trace.ts';
 import { Violation } from './watch.ts';
 import { Workload } from './workload.ts';
 
-/** Events after which a run is a livelock. */
+/** A run with more events than this is treated as a livelock. */
 const EVENTS_MAX = 3_000_000;
 
-/** Events shown with a failure. */
+/** The number of trace events shown with a failure. */
 const SHOWN = 200;
 
-/** What came of a run. */
+/** The result of a run. */
 export interface Report {
   readonly plan: Plan;
-  /** Null: all invariants held. */
+  /** Null if all invariants held. */
   readonly failure: Failure | null;
   readonly hash: string;
-  /** Virtual milliseconds. */
+  /** The duration of the run, in virtual milliseconds. */
   readonly ranMs: number;
   readonly events: number;
   readonly coverage: Coverage;
   readonly operations: { readonly ok: number; readonly failed: number; readonly unknown: number };
-  /** Keys, and those the linearizability search gave up on. */
+  /** The number of keys checked for linearizability, and of those with an inconclusive search. */
   readonly keys: number;
   readonly keysUnknown: number;
-  /** No majority was left with whole disks: liveness was not asked for. */
+  /** Liveness was not checked, because no majority with intact disks remained. */
   readonly unavailable: boolean;
 }
 
@@ -50,13 +50,13 @@ export interface Failure {
   readonly last: readonly TraceEvent[];
 }
 
-/** How a run is made. */
+/** The options of `run`. */
 export interface RunOptions {
   readonly mutation?: Mutation | null;
   readonly listener?: (event: TraceEvent) => void;
 }
 
-/** Runs a plan. Never throws for what the code under test does. */
+/** Runs a plan. Errors in the code under test are returned in the report, not thrown. */
 export function run(plan: Plan, options: RunOptions = {}): Report {
   const ban = banNondeterminism();
   try {
@@ -127,13 +127,13 @@ class Run {
     const { events, setup, groups } = this.#cluster;
     this.#cluster.trace(-1, '**', 'everything is healed');
     this.#nemesis.heal();
-    // Who wakes a group leads it: nothing may sleep while leaders are to stay.
+    // Keep all groups loaded: waking one can change its leader and fail the stability check.
     for (const group of groups) {
       group.staysAwake = true;
       for (const seat of group.seats) seat.stayAwake?.();
     }
     const end = events.now + setup.livenessMs;
-    // Clients go on for a while: a cluster that is well serves them, under one leader.
+    // Keep the clients running: a healthy cluster must serve them without a leader change.
     this.#until(events.now + setup.livenessMs / 4);
     const before = groups.map(leadershipOf);
     this.#until(events.now + setup.livenessMs / 4);
@@ -158,7 +158,7 @@ class Run {
     this.#keysUnknown += unknown;
     requireExactlyOnce(history, model);
     if (this.#unavailable) return;
-    // A node that was put out without learning of it still counts itself in; the leader knows.
+    // Use the leader's member list, because a removed node may not know of its removal.
     const members = group.leader()?.watched.core?.config.members ?? [];
     for (const seat of group.seats) {
       const isMember = members.some(({ id }) => id === seat.id);
@@ -171,7 +171,7 @@ class Run {
     while (events.nextAt <= time) {
       if (!events.step()) return;
       if (events.count > EVENTS_MAX) {
-        throw new Violation('I13', `${EVENTS_MAX} events in ${events.now} ms: nothing gets done`);
+        throw new Violation('I13', `${EVENTS_MAX} events in ${events.now} ms: livelock`);
       }
     }
     events.now = Math.max(events.now, time);

@@ -9,18 +9,18 @@ import { LogMirror } from './mirror.ts';
 import type { SimulatedNode } from './node.ts';
 import type { WatchedNode } from './watch.ts';
 
-/** What a node has of a group. */
+/** The state of one node for one replication group. */
 export class Seat {
   readonly node: SimulatedNode;
   readonly group: SimulatedGroup;
-  /** What the invariants know; outlives processes. */
+  /** The state that the invariants track. It survives process restarts. */
   readonly watched: WatchedNode;
   machine: SimulatedMachine | null = null;
-  /** Null until the process takes part. */
+  /** Null until the process has joined the group. */
   replica: Replica | null = null;
-  /** Where clients ask; null while nobody answers. */
+  /** The client interface; null while the node cannot serve the group. */
   client: ClientPort | null = null;
-  /** Keeps the group in memory from now on; null while the process takes no part in it. */
+  /** Keeps the group loaded from now on; null until the process has joined the group. */
   stayAwake: (() => void) | null = null;
 
   constructor(node: SimulatedNode, group: SimulatedGroup) {
@@ -43,7 +43,7 @@ export class Seat {
     };
   }
 
-  /** It has the log of the group, and no machine. */
+  /** Whether the node stores the group's log but has no state machine. */
   get isWitness(): boolean {
     return isWitness(this.node, this.group.id);
   }
@@ -68,13 +68,13 @@ export class Seat {
     return core.protocol === 'raft' ? core.leaseValid(now) : core.isReadable(now);
   }
 
-  /** A new process begins. */
+  /** Called when a new process starts. */
   begin(life: Life): void {
     this.watched.life = life.serial;
     this.watched.damaged = false;
   }
 
-  /** The process ended. */
+  /** Called when the process ends. */
   end(): void {
     this.machine = null;
     this.replica = null;
@@ -83,14 +83,14 @@ export class Seat {
     this.watched.core = null;
   }
 
-  /** The group leaves the memory of the process. */
+  /** Called when the process unloads the idle group. */
   sleep(): void {
     this.machine = null;
     this.replica = null;
     this.watched.core = null;
   }
 
-  /** The disk is another one. */
+  /** Called when the disk is replaced with an empty one. */
   wipe(): void {
     const { handed, durable, pending } = this.watched;
     handed.clear();

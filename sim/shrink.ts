@@ -6,7 +6,7 @@
 import type { Fault, Plan, Setup } from './plan.ts';
 import { type Report, run, type RunOptions } from './run.ts';
 
-/** How a plan became smaller. */
+/** The shrunk plan, its report, and the number of runs used. */
 export interface Shrunk {
   readonly plan: Plan;
   readonly report: Report;
@@ -44,7 +44,7 @@ class Shrinker {
     return { plan: this.#plan, report: this.#report, runs: this.#runs };
   }
 
-  /** Nothing after the failure matters, unless the failure is that nothing happens. */
+  /** Ends the safety phase right after the failure, if the failure occurred in that phase. */
   #cutEnd(): void {
     const at = Math.ceil(this.#report.failure?.at ?? 0);
     const { setup, faults } = this.#plan;
@@ -101,7 +101,7 @@ class Shrinker {
   }
 }
 
-/** What broke, without nodes, numbers and contents: a smaller plan breaks it elsewhere. */
+/** Returns a failure's signature, without the node ids, numbers and data that shrinking changes. */
 function kindOf({ failure }: Report): string {
   if (failure === null) return 'none';
   const [line = ''] = failure.message.split('\n');

@@ -9,14 +9,14 @@ import { PageReader } from '../src/pages/page-reader.ts';
 import { READER_SETTINGS } from '../src/pages/settings.ts';
 import type { PageVersions } from '../src/pages/versions.ts';
 
-/** One SQLite for all that read slowly: starting one takes milliseconds. */
+/** All slow readers share one SQLite instance, because creating one takes milliseconds. */
 const shared: { sqlite: Sqlite | null; reader: PageReader | null } = { sqlite: null, reader: null };
 
 /**
- * Begins to read as a thread does that takes its time: the function it returns reads what is
- * committed now, once, whenever it is called.
+ * Simulates a slow reader thread. Pins the committed state now, and returns a function that runs
+ * one read on that state later.
  *
- * @throws what the read of a damaged page throws
+ * @throws if the read finds a corrupted page
  */
 export function beginRead(versions: PageVersions, base: BaseFile): (work: Work) => Uint8Array {
   const number = versions.readers.add();
@@ -39,7 +39,7 @@ function read(reader: PageReader, work: Work): Uint8Array {
   const connection = shared.sqlite.open('reader', { readOnly: true });
   try {
     connection.exec(READER_SETTINGS.text);
-    // What a read gives does not depend on time.
+    // A constant clock is enough, because results do not depend on time.
     const runner = new Runner(connection, () => 0);
     return runner.run({ ...work, mode: 'read' }, DEFAULT_LIMITS).results.slice();
   } catch (error) {

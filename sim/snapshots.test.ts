@@ -1,4 +1,4 @@
-/** Rows of the catalogue on snapshots and compaction (A.5), as plans made by hand. */
+/** Handwritten plans for known bugs in snapshots and compaction (docs/known-bugs.md). */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -6,7 +6,7 @@ import { expectFinds, expectHolds, seeds } from './expect.suite.ts';
 import { planOf } from './handwritten.ts';
 import type { Fault } from './plan.ts';
 
-/** Every few entries a snapshot: whoever is away for a moment needs one. */
+/** Compacts every few entries, so that a node needs a snapshot after even a short outage. */
 const GREEDY = { compactBytes: 250, trailingBytes: 0, thinkMs: 40, keys: 2 } as const;
 
 const crash = (at: number, node: number | 'leader', how: 'process' | 'machine'): Fault => ({
@@ -35,7 +35,7 @@ test('S1: a snapshot every few entries, and failover after failover, lose nothin
 test('S3: a snapshot that arrives while entries are being applied replaces them whole', () => {
   const plans = seeds(2, (seed) =>
     planOf(seed, { ...GREEDY, machineMs: 15, thinkMs: 20 }, (at) => [
-      // Back with a long range to apply, and at once too far behind for the log.
+      // The node returns with many entries to apply, then falls behind the compacted log.
       { kind: 'isolate', at, node: (at / 1000) % 3, way: 'receive-only', forMs: 300 },
       { kind: 'isolate', at: at + 320, node: (at / 1000) % 3, way: 'both', forMs: 400 },
       { kind: 'compact', at: at + 700, node: 'leader' },
@@ -46,7 +46,7 @@ test('S3: a snapshot that arrives while entries are being applied replaces them 
   expectFinds('restore-nothing', plans);
 });
 
-test('S6: two snapshots quickly, one while the other is sent, do not mix', () => {
+test('S6: a snapshot taken while another is being sent does not mix with it', () => {
   const plans = seeds(2, (seed) =>
     planOf(seed, { ...GREEDY, nodes: 5, snapshotPieceBytes: 64, thinkMs: 20 }, (at) => [
       { kind: 'isolate', at, node: (at / 1000) % 5, way: 'both', forMs: 500 },

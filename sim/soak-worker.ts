@@ -1,10 +1,10 @@
-/** One process of a soak: runs its seeds until the time is over, and tells its parent of each. */
+/** A soak test worker: runs seeds until the time limit, and reports each run to its parent. */
 import { MUTATIONS } from './mutations.ts';
 import { drawPlan } from './plan.ts';
 import { run } from './run.ts';
 import type { SoakNews, SoakOrder } from './soak.ts';
 
-/** Failures after which a worker stops: the first ones say enough. */
+/** A worker stops after this many failures. */
 const FAILURES_MAX = 10;
 
 process.once('message', (order: SoakOrder) => {

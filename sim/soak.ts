@@ -12,12 +12,12 @@ import {
 import type { SimOptions } from './options.ts';
 import type { Report } from './run.ts';
 
-/** What a worker tells about a run; the plan and the trace only when it failed. */
+/** A worker's report of one run. It includes trace events only for a failure. */
 export interface SoakNews {
   readonly report: Report;
 }
 
-/** Seeds of two workers never meet: worker w of n runs from + w, from + w + n, … */
+/** The seeds assigned to a worker: `from`, `from + step`, and so on. Workers never overlap. */
 export interface SoakOrder {
   readonly from: number;
   readonly step: number;
@@ -65,8 +65,8 @@ export function soak(options: SimOptions, onFailure: (report: Report) => void): 
         `${sum.seeds} seeds, ${(sum.virtualMs / 3_600_000).toFixed(2)} virtual hours in ` +
           `${(realMs / 1000).toFixed(0)} s: ${speed} times real time, ` +
           `${sum.events} events, ${sum.ok} answered operations, ` +
-          `${sum.keys} histories (${sum.unknownKeys} too long to judge), ` +
-          `${sum.unavailable} clusters left without a majority that could go on, ` +
+          `${sum.keys} histories (${sum.unknownKeys} too long to check), ` +
+          `${sum.unavailable} clusters left without a working majority, ` +
           `${sum.failures} failures`,
       );
       for (const name of COUNTERS) console.log(`  ${name.padEnd(22)} ${coverage[name]}`);

@@ -18,7 +18,7 @@ const OPEN_ACCOUNTS = `INSERT OR IGNORE INTO accounts VALUES ${Array.from(
   (_, id) => `(${id}, ${BALANCE_AT_START})`,
 ).join(', ')}`;
 
-/** What each kind of write runs: its table first, and last the statement that counts. */
+/** The SQL of each write. The first statement creates the table; the last determines the result. */
 const SQL: Record<Write['kind'], readonly string[]> = {
   write: [
     REGISTERS,
@@ -45,13 +45,13 @@ const SQL: Record<Write['kind'], readonly string[]> = {
   ],
 };
 
-/** More than small work may handle: the request has to go on elsewhere. */
+/** A statement too large to run on the event loop. It forces the request onto a worker thread. */
 const LARGE = 'SELECT length(zeroblob(2000000))';
 
-/** Tells which execution a result is of. */
+/** Puts the execution's serial number into the result. */
 const SERIAL = 'SELECT ?1';
 
-/** The work that does `op`, which must be a write; `isLong` when it should take a thread. */
+/** Translates a write operation to SQL. `isLong` forces it onto a worker thread. */
 export function sqlOf(
   op: Op,
   { isLong, serial }: { readonly isLong: boolean; readonly serial: number },
@@ -66,12 +66,12 @@ export function sqlOf(
   return { statements: [first, ...statements], transaction: true, rows: true, format: 1 };
 }
 
-/** The execution whose result this is; null when it was a transaction of several requests. */
+/** Extracts the execution's serial number from a result; null for a multi-request transaction. */
 export function serialOfSql(body: Uint8Array): number | null {
   return resultsOf(body)[0]?.values?.[0]?.[0] ?? null;
 }
 
-/** The requests of a transaction that does `op`; what it reads decides what it writes. */
+/** Yields the requests of a transaction for `op`. Its writes depend on its earlier reads. */
 export function* stepsOf(op: Op): Steps {
   if (op.kind === 'transfer') {
     const { amount, from, to } = op;
@@ -97,21 +97,21 @@ function numberIn(body: Uint8Array): number {
   return Number(resultsOf(body).at(-1)?.values?.[0]?.[0]);
 }
 
-/** Whether the statement that counts changed anything; null when none was executed. */
+/** Whether the last statement changed any row; null if a statement failed. */
 export function resultOfSql(body: Uint8Array): OpResult {
   const results = resultsOf(body);
   if (results.some(({ error }) => error !== undefined)) return null;
   return (results.at(-1)?.rows_affected ?? 0) > 0;
 }
 
-/** The work that answers a read. */
+/** Translates a read operation to SQL. */
 export function questionOf(op: Op): Work {
   const { sql, positional } = textOf(op);
   const statements = [{ sql, positional, named: [] }];
   return { statements, transaction: false, rows: true, format: 1 };
 }
 
-/** What the rows of `questionOf` say. The tables need not exist yet. */
+/** Decodes the result of a `questionOf` query. A missing table counts as empty. */
 export function answerOfSql(op: Op, body: Uint8Array): OpResult {
   const [result] = resultsOf(body);
   if (result?.error !== undefined && !result.error.includes('no such table')) {

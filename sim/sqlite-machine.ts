@@ -1,6 +1,6 @@
 /**
- * The real machine in the simulator: SQLite on page versions, checkpoints and copies on the
- * simulated disk, and what threads do in the product after some time on the only one.
+ * Runs the production SQLite state machine on the simulated disk. Work that normally runs on worker
+ * threads runs on the main thread after a simulated delay.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -42,19 +42,19 @@ import {
   stepsOf,
 } from './sql-dialect.ts';
 
-/** Which rows are changed is kept, too. */
+/** The default settings, with change recording enabled. */
 const LIMITS = { ...DEFAULT_SETTINGS, changes: true };
 
-/** Memory for page versions: 64 pages are fewer than most databases of a run have in the end. */
+/** Memory limits for page versions. Most runs outgrow the smaller one, which is 64 pages. */
 const MEMORY_BYTES = [262_144, 262_144, 4_194_304] as const;
 
-/** Of a long command: two changed pages are two entries. */
+/** The entry size for long-running commands: so small that each changed page gets its own entry. */
 const ENTRY_BYTES = 10;
 
-/** All nodes hold the same bytes in memory, and each is asked for their digest. */
+/** Caches the digests of entries, because all simulated nodes share the same arrays. */
 const digests = new WeakMap<Uint8Array, string>();
 
-/** Clusters of the real machine; `bend` makes a deliberate bug of its page versions. */
+/** Creates the SQLite state machine kind. `bend` can inject a bug into its page versions. */
 export function sqliteKind(bend: (versions: PageVersions) => void): MachineKind {
   return {
     open: (around, done) => {
@@ -82,9 +82,9 @@ export function sqliteKind(bend: (versions: PageVersions) => void): MachineKind 
 class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
   readonly #around: MachineSurroundings;
   readonly #versions: PageVersions;
-  /** Pins what is committed now, and gives a function to read it with. */
+  /** Pins the committed state and returns a function that reads it. */
   readonly #begin: () => ReturnType<typeof beginRead>;
-  /** What the last read of the product's own path has seen. */
+  /** The version seen by the last read through the production read path. */
   #seen = 0;
 
   constructor(around: MachineSurroundings, main: MainFile, bend: (versions: PageVersions) => void) {
@@ -149,7 +149,7 @@ class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
     const work = questionOf(op);
     this.#seen = this.#visible;
     if (this.#around.draw.percent(50)) {
-      // As the product does: here and now, or on a thread if that takes long.
+      // Use the production path: read inline, or on a worker thread if the read is slow.
       this.query(
         { work, statementTimeoutMs: 0, timeoutMs: 10_000 },
         {
@@ -187,7 +187,7 @@ class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
     const records: { index: Index; digest: string }[] = [];
     for (let at = after ?? 0; ;) {
       const part = this.changes.read(at);
-      // The disk may have lied.
+      // The history may be unreadable after disk corruption.
       if (part === null) return null;
       for (const { index, bytes } of part.records) {
         assert((records.at(-1)?.index ?? 0) < index, () => `Entry ${index} comes twice`);
@@ -199,12 +199,12 @@ class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
   }
 
   forgetPages(): void {
-    // Every page that SQLite does not have is read from the disk.
+    // Nothing to do: pages outside SQLite's own cache are always read from the disk.
   }
 
   /**
-   * The index that readers see. Entries without changes are no versions; and while a copy takes the
-   * place of the state, readers have it a little before the driver is told.
+   * The index that readers see. Entries without changes create no page version, and readers see an
+   * installed snapshot shortly before the driver does, so take the larger index.
    */
   get #visible(): Index {
     return Math.max(this.applied, this.#versions.committed);
@@ -219,10 +219,10 @@ class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
   }
 }
 
-/** Does at once, and some time later, what threads do. */
+/** Simulates worker threads by running each job synchronously after a delay. */
 class WorkInTime implements LongWork {
   versions: PageVersions | null = null;
-  /** A read is about to see what is committed now. */
+  /** Called just before a read takes its view of the committed state. */
   onRead: () => void = () => {};
   readonly #around: MachineSurroundings;
   readonly #make: (versions: PageVersions) => LongRunner;
@@ -275,7 +275,7 @@ function later({ events, life, draw, setup }: MachineSurroundings, run: () => vo
 
 let directory: string | null = null;
 
-/** For files that SQLite and page versions need for themselves; they go with the process. */
+/** Returns a directory for temporary files of SQLite and page versions. It is removed at exit. */
 function temporaryDirectory(): string {
   if (directory !== null) return directory;
   const made = mkdtempSync(`${tmpdir()}/quorlite-sim-`);

@@ -1,10 +1,10 @@
 import { QuorliteError } from '../src/base/errors.ts';
 import type { Disk } from '../src/storage/disk.ts';
 
-/** Told null, or why it did not happen. */
+/** A completion callback. It receives the error, or null on success. */
 type Done = (error: Error | null) => void;
 
-/** A file whose contents are replaced whole or not at all, one replacement after the other. */
+/** A file whose contents are replaced atomically, one replacement at a time. */
 export class StateFile {
   readonly #disk: Disk;
   readonly #directory: string;
@@ -18,12 +18,12 @@ export class StateFile {
     this.#path = `${directory}/main`;
   }
 
-  /** What is there; null when nothing is. */
+  /** Returns the contents; null if the file does not exist. */
   read(): Uint8Array | null {
     return this.#disk.exists(this.#path) ? this.#disk.readAll(this.#path) : null;
   }
 
-  /** Puts what `contents` gives in place once earlier replacements are over; durable when done. */
+  /** Queues a replacement with the result of `contents`. Calls `done` when it is durable. */
   replace(contents: () => Uint8Array, done: Done): void {
     this.#waiting.push(() => {
       const path = `${this.#path}.tmp`;
@@ -56,7 +56,7 @@ export class StateFile {
   }
 }
 
-/** Makes a new file with `bytes`; its contents are durable when done. */
+/** Creates a file with `bytes`, and calls `done` when its contents are durable. */
 export function writeFile(
   disk: Disk,
   { path, bytes }: { readonly path: string; readonly bytes: Uint8Array },

@@ -1,4 +1,4 @@
-/** Rows of the catalogue on storage (A.6), as plans made by hand. */
+/** Handwritten plans for known bugs in storage (docs/known-bugs.md). */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -7,7 +7,7 @@ import { planOf } from './handwritten.ts';
 import type { Fault, Plan } from './plan.ts';
 import { run } from './run.ts';
 
-/** The one machine whose disk may lie. */
+/** The only node whose disk may be corrupted. */
 const LIAR = 2;
 
 function lie(at: number, how: 'bit-flip' | 'lost' | 'misdirected'): readonly Fault[] {
@@ -17,7 +17,7 @@ function lie(at: number, how: 'bit-flip' | 'lost' | 'misdirected'): readonly Fau
   ];
 }
 
-test('L9: writes that were lost or landed elsewhere are found, and made good by the others', () => {
+test('L9: lost and misdirected writes are detected and repaired from other nodes', () => {
   const plans = seeds(4, (seed) =>
     planOf(seed, { segmentBytes: 65_536, safetyMs: 6000 }, [
       ...lie(3000, seed % 2 === 0 ? 'lost' : 'misdirected'),
@@ -31,8 +31,8 @@ test('L9: writes that were lost or landed elsewhere are found, and made good by 
 });
 
 /**
- * The worst moment for a disk to lie: one follower sleeps, the liar makes the majority, loses what
- * it acknowledged, and then only it and the sleeper are left to elect a leader.
+ * The worst case for disk corruption: one follower is isolated, the other acknowledges entries and
+ * then loses them, and only these two are left to elect a leader.
  */
 function betrayal(seed: number): Plan {
   const faults: readonly Fault[] = [2000, 10_000, 18_000].flatMap((at): Fault[] => [
@@ -46,7 +46,7 @@ function betrayal(seed: number): Plan {
   return planOf(seed, { safetyMs: 26_000, thinkMs: 100 }, faults);
 }
 
-test('L12: who lost what it acknowledged does not vote; if it did, data would be lost', () => {
+test('L12: a node that lost acknowledged entries must not vote', () => {
   const plans = seeds(12, betrayal);
   const { recoveringStarts } = expectHolds(plans.slice(0, 6));
   assert.ok(recoveringStarts > 0);
@@ -54,7 +54,7 @@ test('L12: who lost what it acknowledged does not vote; if it did, data would be
   assert.match(failure?.invariant ?? '', /^I(4|5|6|10|11)$/, failure?.message);
 });
 
-/** Everybody's power fails at one instant, again and again, with writes under way. */
+/** All nodes repeatedly lose power at the same instant, while writes are in progress. */
 function blackout(seed: number): Plan {
   const busy = { clients: 6, thinkMs: 20, compactBytes: 20_000, sync: 'background' } as const;
   return planOf(seed, busy, (at) => [
@@ -62,7 +62,7 @@ function blackout(seed: number): Plan {
   ]);
 }
 
-test('L13: a whole cluster that loses its power under load comes back with all it said', () => {
+test('L13: a cluster-wide power loss under load loses no acknowledged write', () => {
   // SIM_BLACKOUTS=1000 takes an hour.
   const plans = seeds(Number(process.env['SIM_BLACKOUTS'] ?? 3), blackout);
   const { powerLosses, tornTails, recoveringStarts } = expectHolds(plans);
@@ -75,7 +75,7 @@ test('L13: a whole cluster that loses its power under load comes back with all i
 test('L14: a node that lost everything is refused, and comes back once it was removed', () => {
   const wiped: Fault = { kind: 'wipe', at: 3000, node: LIAR, downMs: 100 };
   const plan = (faults: readonly Fault[]): Plan => planOf(7, { nodes: 5, safetyMs: 9000 }, faults);
-  // Nothing but a wipe: it is not let in under its old name, so that it cannot vote twice.
+  // A wiped node is rejected under its old id, so that it cannot vote twice.
   const refused = run(plan([wiped]));
   assert.equal(refused.failure, null, refused.failure?.message);
   assert.equal(refused.coverage.refusedIdentities, 1);
@@ -103,7 +103,7 @@ test('L14: a node that was removed while it was cut off is told so when it comes
   assert.equal(refusedIdentities, 1);
 });
 
-/** As the betrayal, with a new disk in place of the one that lied. */
+/** Like `betrayal`, but the disk is wiped instead of corrupted. */
 function betrayalByWipe(seed: number): Plan {
   const plan = betrayal(seed);
   const faults = plan.faults.flatMap((fault): Fault[] => {

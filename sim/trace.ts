@@ -1,18 +1,18 @@
 import { fold, hashText } from './random.ts';
 
-/** Events kept for people; what came before them only counts in the hash. */
+/** The number of recent events kept for display. Older events affect only the hash. */
 const KEPT = 400;
 
-/** One thing that happened. `node` is -1 for the world outside the nodes. */
+/** A trace event. `node` is -1 for events that belong to no node. */
 export interface TraceEvent {
   readonly at: number;
   readonly node: number;
-  /** Two letters, see `print.ts`. */
+  /** A short event code; see the legend in `print.ts`. */
   readonly sign: string;
   readonly detail: string | (() => string);
 }
 
-/** Everything that happened, as one number, and the end of it as lines. */
+/** Keeps a hash of all events of a run, and the most recent events in full. */
 export class Trace {
   #hash = 0x51_51_51;
   readonly #kept: TraceEvent[] = [];
@@ -25,7 +25,7 @@ export class Trace {
     return this.#hash.toString(16).padStart(8, '0');
   }
 
-  /** Takes an event in. `key` stands for the detail in the hash when that is a function. */
+  /** Records an event. If its detail is a function, only `key` represents it in the hash. */
   add(event: TraceEvent, key = 0): void {
     this.#hash = fold(this.#hash, Math.floor(event.at * 1000));
     this.#hash = fold(this.#hash, (event.node << 16) ^ hashText(event.sign) ^ key);

@@ -1,4 +1,4 @@
-/** Does operations as transactions of several requests, as an application would. */
+/** Runs operations as multi-request transactions, as an application would. */
 import { QuorliteError } from '../src/base/errors.ts';
 import type { Settle } from '../src/base/settle.ts';
 import type { OutgoingWrite, Writes, WrittenReply } from '../src/db/write.ts';
@@ -6,7 +6,7 @@ import { type Step, workOfStep } from './asked.ts';
 import type { Steps } from './machine-kind.ts';
 import type { Op } from './model.ts';
 
-/** Sends the requests of `steps`, which do `op`; `settle` gets what came of the last one. */
+/** Sends the requests in `steps`, which implement `op`. `settle` receives the last response. */
 export function converse(
   writes: Writes,
   { steps, op }: { readonly steps: Steps; readonly op: Op },

@@ -3,11 +3,11 @@ import { hashEntry } from './mirror.ts';
 import type { Op } from './model.ts';
 import { Violation } from './watch.ts';
 
-/** An entry that is decided. */
+/** A committed entry. */
 export interface Decided {
   readonly term: Term;
   readonly hash: number;
-  /** The term of the leader that decided it, which may be later than its own. */
+  /** The term in which the entry was committed, which may be later than the entry's term. */
   readonly decidedIn: Term;
 }
 
@@ -17,13 +17,13 @@ export interface Execution {
   readonly op: Op;
 }
 
-/** What the whole run agrees on: the one log, and everything that was ever at a place in a term. */
+/** The global record of a run: the committed log, and every entry that any node ever wrote. */
 export class Truth {
-  /** Decided entries; the entry of index i is at i - 1. */
+  /** Committed entries; the entry of index i is at i - 1. */
   readonly committed: Decided[] = [];
-  /** Entries by (index, term), whoever had them, with the term before them. */
+  /** Every entry seen on any node, by (index, term), with the term of its predecessor. */
   readonly #known = new Map<number, { readonly hash: number; readonly previous: Term }>();
-  /** What leaders executed for their entries, by (index, term): no entry says it. */
+  /** The operations behind each entry, by (index, term). Entries do not contain them. */
   readonly #meanings = new Map<number, readonly Execution[]>();
   /** Digests of the state after entries that were applied. */
   readonly #digests = new Map<Index, string>();
@@ -33,7 +33,7 @@ export class Truth {
     return this.committed.length;
   }
 
-  /** I3: one entry per (index, term), with one history before it. */
+  /** Records an entry and checks I3: each (index, term) has one content and one predecessor. */
   know(entry: Entry, previous: Term, where: string): void {
     const key = keyOf(entry.index, entry.term);
     const hash = hashEntry(entry);
@@ -58,7 +58,7 @@ export class Truth {
     }
   }
 
-  /** I5: an index is decided once and for all. */
+  /** Records a committed entry and checks I5: the entry committed at an index never changes. */
   decide(index: Index, decided: Decided, where: string): void {
     const known = this.committed[index - 1];
     if (known === undefined) {
@@ -68,34 +68,34 @@ export class Truth {
     if (known.term !== decided.term || known.hash !== decided.hash) {
       throw new Violation(
         'I5',
-        `State Machine Safety: ${where} takes an entry of term ${decided.term} for committed at ` +
-          `${index}, where one of term ${known.term} was`,
+        `State Machine Safety: ${where} commits an entry of term ${decided.term} at ` +
+          `${index}, where one of term ${known.term} was committed`,
       );
     }
   }
 
-  /** The number of the next execution, from 1 on. */
+  /** Returns the serial number for the next execution, starting at 1. */
   nextSerial(): number {
     return ++this.#serial;
   }
 
-  /** A leader put what it executed into the log. */
+  /** Records the operations that produced the entry at (index, term). */
   mean(index: Index, term: Term, executed: readonly Execution[]): void {
     this.#meanings.set(keyOf(index, term), executed);
   }
 
-  /** A leader executed something that changed nothing on the state after the entry at `index`. */
+  /** Records an operation that ran after the entry at `index` and changed nothing. */
   join(index: Index, term: Term, execution: Execution): void {
     this.mean(index, term, [...(this.#meanings.get(keyOf(index, term)) ?? []), execution]);
   }
 
-  /** What was executed, in order, for the entry that is decided at `index`. */
+  /** Returns the operations of the committed entry at `index`, in order. */
   executedAt(index: Index): readonly Execution[] {
     const term = this.committed[index - 1]?.term;
     return term === undefined ? [] : (this.#meanings.get(keyOf(index, term)) ?? []);
   }
 
-  /** I5: states at one index have one digest. */
+  /** Checks I5: all nodes have the same state digest at a given index. */
   agree(index: Index, digest: string, where: string): void {
     // Entries that are not for the machine leave the digest as it is.
     let at = index;
@@ -108,7 +108,7 @@ export class Truth {
     );
   }
 
-  /** The entry at `index` leads to `digest`. */
+  /** Records the state digest after the entry at `index`. */
   lead(index: Index, digest: string): void {
     this.#digests.set(index, digest);
   }

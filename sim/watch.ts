@@ -1,6 +1,6 @@
 /**
- * What the invariants are told. Nothing here changes a run: the simulator reports, the invariants
- * judge, and the first that does not hold ends the run.
+ * The events and views that the invariants receive. Invariants only observe a run; the first
+ * violation ends it.
  */
 import type { NodeId } from '../src/base/ids.ts';
 import type { Forward } from '../src/chain/message.ts';
@@ -12,10 +12,10 @@ import type { Level } from './history.ts';
 import type { LogMirror } from './mirror.ts';
 import type { Truth } from './truth.ts';
 
-/** An invariant did not hold: the run ends here. */
+/** Thrown when an invariant is violated. It ends the run. */
 export class Violation extends Error {
   override readonly name = 'Violation';
-  /** Such as `I1`. */
+  /** The id of the invariant, such as `I1`. */
   readonly invariant: string;
 
   constructor(invariant: string, message: string) {
@@ -24,7 +24,7 @@ export class Violation extends Error {
   }
 }
 
-/** What a core says of itself. */
+/** The status reported by a consensus core. */
 export interface CoreView {
   readonly term: Term;
   readonly role: Role;
@@ -36,7 +36,7 @@ export interface CoreView {
   readonly recovering: boolean;
 }
 
-/** What can be had of a core at no cost. */
+/** The status fields of a core that are cheap to read. */
 export type CoreGlance = Pick<CoreView, 'role' | 'term' | 'commit' | 'config'>;
 
 /** One node as the invariants see it; outlives its processes. */
@@ -45,24 +45,24 @@ export interface WatchedNode {
   readonly id: NodeId;
   /** Everything the core handed to the journal. */
   readonly handed: LogMirror;
-  /** What the journal said is durable. */
+  /** The log as far as the journal has reported it durable. */
   readonly durable: LogMirror;
-  /** Handed over and not yet called durable. */
+  /** Writes passed to the journal but not yet reported as durable. */
   readonly pending: Write[];
-  /** What the core said after the last event; null when it does not run. */
+  /** The core's status after the last event; null if it is not running. */
   core: CoreView | null;
   applied: Index;
-  /** Serial number of the current life. */
+  /** The serial number of the current process. */
   life: number;
-  /** A fault beyond crashes touched this disk: what it acknowledged may be gone. */
+  /** The disk was corrupted or wiped, so acknowledged writes may be lost. */
   tainted: boolean;
-  /** A page of its database is not what was written, and may not have been found yet. */
+  /** A database page was corrupted. The node may not have detected it yet. */
   marred: boolean;
-  /** It found that its state is damaged, and has no other yet. */
+  /** The node has detected corruption, and its state has not been replaced yet. */
   damaged: boolean;
-  /** How often its state was replaced by a copy. */
+  /** How often the node's state was replaced by a snapshot. */
   replaced: number;
-  /** Resources held: outcomes owed, messages held, journal bytes. */
+  /** The number of requests that the replica has not completed yet. */
   owed: number;
 }
 
@@ -71,11 +71,11 @@ export interface World {
   readonly nodes: readonly WatchedNode[];
   readonly truth: Truth;
   readonly electionTimeoutMs: number;
-  /** The true time. */
+  /** Returns global simulation time. */
   now(): number;
 }
 
-/** What a process found on its disk. */
+/** The state that a process recovered from its disk. */
 export interface Found {
   readonly hardState: HardState;
   readonly mark: SnapshotMark | null;
@@ -89,20 +89,20 @@ export interface Invariant {
   readonly id: string;
   /** A core hands a write to its journal. `node.handed` does not have it yet. */
   onWrite?(world: World, node: WatchedNode, handing: Handing): void;
-  /** The journal said that a write is durable; `node.durable` has it. */
+  /** The journal reported a write as durable. `node.durable` already includes it. */
   onDurable?(world: World, node: WatchedNode, write: Write): void;
-  /** Something of the core changed; `before` is null at the start of a life. */
+  /** The core's status changed. `before` is null right after a process start. */
   onCore?(world: World, node: WatchedNode, change: CoreChange): void;
   onApply?(world: World, node: WatchedNode, range: AppliedRange): void;
-  /** A message leaves the process. */
+  /** The node sends a Raft message. */
   onSend?(world: World, node: WatchedNode, message: Message): void;
-  /** The same for a chain. */
+  /** The node forwards entries along a chain. */
   onForward?(world: World, node: WatchedNode, message: Forward): void;
-  /** A message is taken in by the process. */
+  /** The node receives a Raft message. */
   onReceive?(world: World, node: WatchedNode, message: Message): void;
-  /** A node that leads had a turn, or did so before it. */
+  /** A node that was the leader finished a processing turn. */
   onTurn?(world: World, node: WatchedNode, core: CoreGlance): void;
-  /** A process opened its data directory again; `pending` had not been called durable. */
+  /** A process reopened its data directory. `pending` writes had not been reported as durable. */
   onRestart?(world: World, node: WatchedNode, start: Restart): void;
   /** A command is about to be executed. */
   onExecute?(world: World, node: WatchedNode, standing: Standing): void;
@@ -112,35 +112,35 @@ export interface Invariant {
   onServed?(world: World, node: WatchedNode, read: ServedRead): void;
 }
 
-/** Where a node stands that executes a command. */
+/** The status of a node at the time it executes a command. */
 export interface Standing {
   readonly role: Role;
   readonly term: Term;
-  /** Term of the last entry that is applied; null when its log does not know. */
+  /** The term of the last applied entry; null if that entry is not in the log. */
   readonly appliedTerm: Term | null;
 }
 
 /** A read that a node answered. */
 export interface ServedRead {
   readonly level: Level;
-  /** What its reader saw, and the term of the node when it began. */
+  /** The state version that the read saw, and the node's term when the read started. */
   readonly version: Index;
   readonly term: Term;
 }
 
-/** A write on its way to the journal, and the core that hands it over as it is now. */
+/** A write being passed to the journal, with the current status of the core. */
 export interface Handing {
   readonly write: Write;
   readonly core: CoreGlance | null;
 }
 
-/** A step of a core. */
+/** The status of a core before and after a step. */
 export interface CoreChange {
   readonly before: CoreView | null;
   readonly after: CoreView;
 }
 
-/** A range that a machine applied. */
+/** A range of entries that a state machine applied. */
 export interface AppliedRange {
   readonly entries: readonly Entry[];
   readonly after: Index;

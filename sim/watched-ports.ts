@@ -4,7 +4,7 @@ import type { Machine } from '../src/replica/machine.ts';
 import type { Executions, Place } from './executions.ts';
 import type { Seat } from './seat.ts';
 
-/** A journal that tells the invariants what it was given and what it called durable. */
+/** Wraps a journal to report each write, and its becoming durable, to the invariants. */
 export function watchJournal(seats: readonly Seat[], journal: NodeJournal): NodeJournal {
   return {
     damaged: (group, reason, done) => {
@@ -19,7 +19,7 @@ export function watchJournal(seats: readonly Seat[], journal: NodeJournal): Node
     append: (group, write, done) => {
       const seat = seats.find((one) => one.group.id === group);
       if (seat === undefined) {
-        // A second group without clients.
+        // This group has no clients and is not observed.
         journal.append(group, write, done);
         return;
       }
@@ -36,7 +36,7 @@ export function watchJournal(seats: readonly Seat[], journal: NodeJournal): Node
   };
 }
 
-/** A machine that tells the invariants what it applied, and the judges what entries mean. */
+/** Wraps a state machine to report applied entries and their operations to the checkers. */
 export function watchMachine(seat: Seat, machine: Machine, executions: Executions): Machine {
   const { watch } = seat.group;
   return {

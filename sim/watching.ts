@@ -32,10 +32,10 @@ import {
 } from './watch.ts';
 import { isOfCore } from './wire.ts';
 
-/** One drain in this many is looked at whether anything seems changed or not. */
+/** The core's full status is read once per this many drains, even if nothing seems changed. */
 const LOOK_EVERY = 16;
 
-/** Passes on what happens to the invariants, the trace and the counters. */
+/** Dispatches events to the invariants, the trace and the coverage counters. */
 export class Watch {
   readonly #world: World;
   readonly #looks: number[] = [];
@@ -69,7 +69,7 @@ export class Watch {
     this.#trace.add({ at: this.#world.now(), node, sign, detail });
   }
 
-  /** A logger whose warnings and errors stand in the trace. */
+  /** Returns a logger that writes to the trace. */
   logger(node: number): Logger {
     const line = (message: string, fields: unknown = {}): void => {
       this.trace(node, 'lg', `${message} ${JSON.stringify(fields)}`);
@@ -78,8 +78,8 @@ export class Watch {
   }
 
   /**
-   * Runs `tell` at the true time of what it tells: a process that waited for its disk within an
-   * event is ahead of the others, and if it dies before they catch up, it never came that far.
+   * Runs `tell` when global time reaches the process's time. A process that blocked on its disk is
+   * ahead of global time; if it dies before then, the event never happened and `tell` is skipped.
    */
   when(life: Life | null, tell: () => void): void {
     if (life === null || life.time <= this.#events.now) {
@@ -92,8 +92,8 @@ export class Watch {
   }
 
   /**
-   * The effects of this node's core were just carried out: its log is what `handed` says. Between
-   * two such moments a core may know more than it has said.
+   * Called after the core's effects were carried out, when its log equals `handed`. At other times
+   * the core may have changes that it has not emitted yet.
    */
   onDrained(node: Seat): void {
     const { replica, watched } = node;
@@ -115,12 +115,12 @@ export class Watch {
     });
   }
 
-  /** Cheap, and right about everything but `recovering` and the end of the log, which may lag. */
+  /** A cheap test for status changes. It may notice `recovering` and the last index late. */
   #mayHaveChanged({ core, number }: WatchedNode, { core: raft, leadership }: Replica): boolean {
     this.#looks[number] = ((this.#looks[number] ?? 0) + 1) % LOOK_EVERY;
     return (
       core === null ||
-      // An idle chain has no turns in which a late look could happen.
+      // Always check a chain: when idle, it has no later turn in which to notice a change.
       raft.protocol === 'chain' ||
       this.#looks[number] === 0 ||
       raft.commit !== core.commit ||
@@ -200,7 +200,7 @@ export class Watch {
     this.trace(number, 'dm', `the state at ${watched.applied}`);
   }
 
-  /** The state of the node is now a copy at `applied`. */
+  /** Called when a snapshot at index `applied` has replaced the node's state. */
   onReplaced(node: Seat, applied: Index): void {
     const { watched, number } = node;
     const { damaged, applied: before } = watched;
@@ -216,11 +216,11 @@ export class Watch {
     if (applied >= before) return;
     throw new Violation(
       'I15',
-      `${node.id} is repaired by a copy at ${applied} and has shown ${before}`,
+      `${node.id} is repaired by a snapshot at ${applied} but had already applied ${before}`,
     );
   }
 
-  /** What a member holds is what the log says. */
+  /** Checks that a member's state matches the committed log. */
   requireRight({ id, machine }: Seat): void {
     if (machine === null) return;
     this.#world.truth.agree(machine.applied, machine.digest, id);

@@ -1,19 +1,19 @@
-/** What the network between machines is like just now; the nemesis changes it. */
+/** The current delays and faults of the network. `Nemesis` changes them. */
 export class Weather {
-  /** Least and mean extra delay of a packet, milliseconds. */
+  /** The minimum delay and the mean additional delay of a packet, in milliseconds. */
   delayMsMin = 0.2;
   delayMsMean = 0.5;
-  /** Of 100 packets, how many are lost, delivered twice, or overtaken by later ones. */
+  /** The percentages of packets that are lost, duplicated and reordered. */
   lossPercent = 0;
   duplicatePercent = 0;
   reorderPercent = 0;
-  /** How long an overtaken packet is on its way, at most. */
+  /** The maximum additional delay of a reordered packet. */
   reorderMsMax = 50;
   readonly #cuts = new Map<number, number>();
   readonly #slow = new Map<number, number>();
   readonly #clogs = new Map<number, number>();
 
-  /** Nothing gets from `from` to `to` until healed as often as cut. */
+  /** Blocks packets from `from` to `to`. Each `cut` needs a matching `heal`. */
   cut(from: number, to: number): void {
     add(this.#cuts, pairOf(from, to), 1);
   }
@@ -44,7 +44,7 @@ export class Weather {
     return this.#clogs.size === 0 ? 0 : (this.#clogs.get(pairOf(from, to)) ?? 0);
   }
 
-  /** A fine day: whatever was wrong is over. */
+  /** Clears all network faults. */
   clear(): void {
     this.lossPercent = 0;
     this.duplicatePercent = 0;

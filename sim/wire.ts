@@ -10,7 +10,7 @@ const FRAME_BYTES_MAX = 64 * 1024 * 1024;
 
 const writer = new ByteWriter(4096);
 
-/** What the other side reads when `packet` takes the way over the real bytes. */
+/** Encodes and decodes `packet` with the real wire codec. */
 export function throughCodec(packet: Packet, from: NodeId, to: NodeId): Packet {
   writer.reset();
   encodePacket(writer, packet);
@@ -20,7 +20,7 @@ export function throughCodec(packet: Packet, from: NodeId, to: NodeId): Packet {
     return true;
   });
   assert(problem === null, () => `Cannot read back a frame: ${problem}`);
-  const frame = must(frames[0], () => `No frame came back of a ${packet.kind}`);
+  const frame = must(frames[0], () => `No frame was decoded for a ${packet.kind}`);
   const decoded = decodePacket(frame, { from, to });
   assert(
     typeof decoded !== 'string',
@@ -29,7 +29,7 @@ export function throughCodec(packet: Packet, from: NodeId, to: NodeId): Packet {
   return decoded;
 }
 
-/** Whether it is a message of a core, which may be lost, repeated or overtaken. */
+/** Whether `packet` is a consensus message, which may be lost, duplicated or reordered. */
 export function isOfCore(packet: Packet): boolean {
   if (packet.kind !== 'note') return packet.kind === 'raft';
   return packet.topic === TOPIC.chain || packet.topic === TOPIC.chainEntries;

@@ -1,9 +1,8 @@
 /**
- * The white-box judge: every answer names the execution or the version it came from. What was
- * executed for the run's one log, run by the model in order, must give those answers, and places
- * must not contradict the time at which calls and answers were seen. It is cheap, exact about whole
- * transactions, and precise when it complains; `linearizability.ts` is the independent judge beside
- * it.
+ * The white-box checker. Every response identifies the execution or state version that it came
+ * from. Replaying the committed operations on the model must produce the same responses, and log
+ * order must agree with real-time order. This check is cheap and covers whole transactions;
+ * `linearizability.ts` provides an independent one.
  */
 import type { Index } from '../src/raft/entry.ts';
 import type { History, Record } from './history.ts';
@@ -11,10 +10,10 @@ import { Model, type OpResult, sameResult } from './model.ts';
 import type { Truth } from './truth.ts';
 import { Violation } from './watch.ts';
 
-/** The log as the judges see it. */
+/** The view of the committed log that the checkers need. */
 export type ExecutedLog = Pick<Truth, 'commit' | 'executedAt'>;
 
-/** Judges a history against the log; returns the state at its end. */
+/** Checks a history against the log, and returns the final state. */
 export function requireWitness(history: History, log: ExecutedLog): Model {
   const answered = history.records.filter(({ outcome }) => outcome === 'ok');
   requireRealTime(answered, log);
@@ -47,7 +46,7 @@ export function requireWitness(history: History, log: ExecutedLog): Model {
 }
 
 function requireResult(record: Record, index: Index, expected: OpResult): void {
-  // The answer to a request that was sent again is as new as its last try.
+  // The response to a retried write carries the index of the last attempt.
   const isRepeated = record.level === 'write' && record.index > index;
   if ((record.index === index || isRepeated) && sameResult(expected, record.result)) return;
   throw new Violation(
@@ -58,7 +57,7 @@ function requireResult(record: Record, index: Index, expected: OpResult): void {
   );
 }
 
-/** What returned before something else was called comes before it in the log. */
+/** Checks that an operation that returned before another started precedes it in the log. */
 function requireRealTime(answered: readonly Record[], log: ExecutedLog): void {
   const strong = answered.filter(({ level }) => level !== 'none' && level !== 'weak');
   const calls = [...strong].sort((left, right) => left.calledAt - right.calledAt);

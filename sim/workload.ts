@@ -7,7 +7,7 @@ import { ACCOUNTS, isRead, type Op } from './model.ts';
 import { type Draw, STREAM } from './random.ts';
 import type { Seat } from './seat.ts';
 
-/** Errors that promise that nothing was done. */
+/** Errors that guarantee that the operation had no effect. */
 const NOTHING_DONE: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'invalid-request',
   'too-large',
@@ -25,13 +25,13 @@ const NOTHING_DONE: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'sql',
 ]);
 
-/** How often a write with a key is sent until somebody answers. */
+/** The maximum number of attempts for a write with an idempotency key. */
 const TRIES = 4;
 
-/** How long a client waits beyond the time it gave. */
+/** How long a client keeps waiting after its request timeout. */
 const GRACE_MS = 500;
 
-/** Clients that ask one thing after another, of any node, and write down what came of it. */
+/** Simulated clients. Each sends one request at a time to a random node and records the outcome. */
 export class Workload {
   readonly history: History = new History();
   readonly group: SimulatedGroup;
@@ -44,7 +44,7 @@ export class Workload {
     this.group = group;
   }
 
-  /** Operations that are under way. */
+  /** The number of operations in progress. */
   get waiting(): number {
     return this.#waiting;
   }
@@ -56,7 +56,7 @@ export class Workload {
     }
   }
 
-  /** No new operations. */
+  /** Stops starting new operations. */
   stop(): void {
     this.#stopped = true;
   }
@@ -107,7 +107,7 @@ export class Workload {
     );
   }
 
-  /** Asks a node, and calls `done` when the client is through with it. */
+  /** Sends a request to a node. Calls `done` when it completes or the client gives up. */
   #ask(
     record: Record,
     seat: Seat,
@@ -135,15 +135,15 @@ export class Workload {
       else this.#lose(record);
       done();
     };
-    // The process may die with the question: the client gives up some time after its deadline.
+    // The process may crash without responding, so the client has its own timeout.
     events.at(events.now + request.timeoutMs + GRACE_MS, null, () => {
       if (port === null || end()) lose();
     });
     port?.ask(request, (answer) => {
-      // A process that waited for its disk meanwhile may die before it gets to answering.
+      // A process that blocked on its disk may crash before the response is sent.
       watch.when(life, () => {
         if (!end()) return;
-        // What an error says of a later try says nothing of those before.
+        // A failed retry does not prove that the earlier attempts had no effect.
         const isLater = left < TRIES - 1;
         if (!answer.ok && request.key !== null) {
           if (isLater || answer.error.code === 'unknown-outcome') {
@@ -212,7 +212,7 @@ export class Workload {
     }
   }
 
-  /** A value that a compare-and-set may well find. */
+  /** Picks a recently written value, so that a compare-and-set is likely to succeed. */
   #recent(draw: Draw, key: string): number {
     const { records } = this.history;
     for (let at = records.length - 1; at >= Math.max(0, records.length - 30); at--) {

@@ -9,7 +9,7 @@ import type { Index, Position, Term } from '../../src/raft/entry.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import type { Truth } from '../truth.ts';
 
-/** Reading the catalog takes a moment, as in the product. */
+/** The simulated latency of a catalog read. */
 const READ_MS = 0.5;
 const SAVE_MS = 2000;
 
@@ -20,7 +20,7 @@ const SAVE_MS = 2000;
 export class SimulatedCatalog {
   policy: ChainPolicy;
   readonly #truth: Truth;
-  /** What leaders have put into their logs, committed or not, by index. */
+  /** The layouts that leaders have appended, committed or not, in index order. */
   readonly #saves: (Position & { readonly layout: Layout })[] = [];
 
   constructor(truth: Truth, policy: Partial<ChainPolicy>) {
@@ -46,7 +46,7 @@ export class SimulatedCatalog {
     return this.layouts().find((layout) => layout.epoch === epoch) ?? null;
   }
 
-  /** Lets the chains of a process follow its replica of the cluster's group. */
+  /** Connects the chains of a process to the catalog in its replica of the cluster's group. */
   attach(chains: Chains, replica: Replica, clock: Clock): void {
     const save: ChainCatalog['save'] = (layouts, done) => {
       const run = (): Uint8Array => {

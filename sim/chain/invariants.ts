@@ -4,7 +4,7 @@ import type { Seat } from '../seat.ts';
 import { type Invariant, Violation, type World } from '../watch.ts';
 import type { SimulatedCatalog } from './catalog.ts';
 
-/** What must hold of a chain after every step, besides the invariants that it shares with Raft. */
+/** The invariants specific to chain replication, checked after every step. */
 export function chainInvariants(
   group: { readonly seats: readonly Seat[] },
   catalog: SimulatedCatalog,
@@ -12,14 +12,14 @@ export function chainInvariants(
   return [durablePrefix(catalog), onAllDisks(catalog), fenced(group), complete(catalog)];
 }
 
-/** I19: what a member passes on as durable is on its disk, and on the disks of all before it. */
+/** I19: an entry that a member reports as durable is on its disk and on all its predecessors'. */
 function durablePrefix(catalog: SimulatedCatalog): Invariant {
   return {
     id: 'I19',
     onForward: (world, node, { epoch, durable }) => {
       if (node.handed.termAt(durable) !== epoch) return;
       const order = catalog.ofEpoch(epoch)?.order ?? [];
-      // In a later epoch, a node may have replaced what was not committed.
+      // In a later epoch, a node may have replaced uncommitted entries.
       const before = order
         .slice(0, idsOf(order).indexOf(node.id) + 1)
         .filter(
@@ -52,8 +52,8 @@ function onAllDisks(catalog: SimulatedCatalog): Invariant {
 }
 
 /**
- * I21: at every true moment, a node that would answer a strong read has every committed entry, and
- * at most one such node is a tail that answers version queries.
+ * I21: at all times, a node that would answer a strong read has every committed entry, and at most
+ * one such node is a tail that answers version queries.
  */
 function fenced(group: { readonly seats: readonly Seat[] }): Invariant {
   return {
@@ -67,7 +67,7 @@ function fenced(group: { readonly seats: readonly Seat[] }): Invariant {
         if (commit >= core.first && core.term(commit) !== committed[commit - 1]?.term) {
           throw new Violation('I21', `${seat.id} would answer a read without entry ${commit}`);
         }
-        // A process that waits for its disk is ahead of the true time, and so is what it knows.
+        // A process blocked on its disk runs ahead of global time, and so does its commit index.
         const isTail = core.config.voters.at(-1) === seat.id && core.commit <= commit;
         if (isTail && core.report().hasBegun) tails.push(seat.id);
       }
@@ -76,7 +76,7 @@ function fenced(group: { readonly seats: readonly Seat[] }): Invariant {
   };
 }
 
-/** I22, the last serving node rule: the head, and each possible next one, has every commit. */
+/** I22 (last serving node rule): the head and every candidate for head have all commits. */
 function complete(catalog: SimulatedCatalog): Invariant {
   return {
     id: 'I22',
@@ -91,7 +91,7 @@ function complete(catalog: SimulatedCatalog): Invariant {
   };
 }
 
-/** The first of `nodes` whose disk lacks an entry, unless that disk has lied. */
+/** Returns the first of `nodes` whose disk lacks an entry, ignoring corrupted disks. */
 function lacking(world: World, nodes: readonly ChainNode[], index: Index, term: number) {
   const ids = idsOf(nodes);
   const found = world.nodes.find(({ id, tainted, durable }) => {

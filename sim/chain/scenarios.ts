@@ -1,12 +1,12 @@
 import type { Fault, Setup, Target } from '../plan.ts';
 
-/** A cluster with a chain, and what goes wrong there. */
+/** The setup of a cluster with a chain, and the faults to inject. */
 export interface Scenario {
   readonly setup: Partial<Setup>;
   readonly faults: readonly Fault[];
 }
 
-/** Enough clients and delay that the chain is often dirty. */
+/** Enough clients and network delay that the chain often has uncommitted writes. */
 const BUSY: Partial<Setup> = {
   nodes: 3,
   groups: 2,
@@ -37,7 +37,7 @@ export function powerOff(at: number, node: Target, downMs = 300): Fault {
   return { kind: 'crash', at, node, how: 'machine', downMs, midSync: true };
 }
 
-/** The chain gets these orders, one every 600 ms. */
+/** Reorders the chain to each given order in turn, one every 600 ms. */
 export function orders(...list: readonly (readonly number[])[]): Fault[] {
   return list.map((order, nth) => ({ kind: 'chain-order', at: 1500 + 600 * nth, order }));
 }

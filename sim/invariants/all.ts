@@ -15,8 +15,8 @@ import { readyLeader } from './ready-leader.ts';
 import { stateMachineSafety } from './state-machine-safety.ts';
 
 /**
- * The invariants of every step, fresh for one run, in the order they are asked. I10 to I12 judge
- * whole histories (`linearizable.ts`, `exactly-once.ts`, `convergence.ts`); I14 needs the cores
+ * Creates the invariants that are checked at every step of a run, in order. I10 to I12 check whole
+ * histories (`linearizable.ts`, `exactly-once.ts`, `convergence.ts`); I14 needs the cores
  * themselves (`lease-exclusion.ts`).
  */
 export function stepInvariants(kind: MachineKind): Invariant[] {

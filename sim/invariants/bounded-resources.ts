@@ -1,18 +1,18 @@
 import { type Invariant, Violation } from '../watch.ts';
 
-/** Outcomes a node may owe at one time: far more than the clients of a run can ask for. */
+/** Maximum pending requests per node. This is far more than the simulated clients can send. */
 const OWED_MAX = 2000;
 
-/** Entries beyond what is committed that a leader may hold. */
+/** Maximum number of uncommitted entries on a node. */
 const UNCOMMITTED_MAX = 20_000;
 
-/** I13: whatever happens, what a node holds on to stays bounded. */
+/** I13: a node's pending requests and uncommitted entries always stay bounded. */
 export function boundedResources(): Invariant {
   return {
     id: 'I13',
     onCore: (_world, node, { after }) => {
       if (node.owed > OWED_MAX) {
-        throw new Violation('I13', `${node.id} owes ${node.owed} outcomes`);
+        throw new Violation('I13', `${node.id} has ${node.owed} pending requests`);
       }
       if (after.last - after.commit > UNCOMMITTED_MAX) {
         throw new Violation(

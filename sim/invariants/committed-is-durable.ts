@@ -4,11 +4,11 @@ import type { Index } from '../../src/raft/entry.ts';
 import { type Invariant, Violation, type WatchedNode, type World } from '../watch.ts';
 
 /**
- * I6: at the moment a leader takes an entry for committed, the disks of a majority hold it (of both
- * halves of a joint configuration). Also decides: commit only grows over decided entries.
+ * I6: when a leader commits an entry, it is on the disks of a majority (of both halves of a joint
+ * configuration). This check also records each committed entry in the global log.
  */
 export function committedIsDurable(): Invariant {
-  /** What was found durable: entries are applied, and so decided, before a core says so. */
+  /** The highest index checked. The global log can be ahead, since applying also extends it. */
   let durable: Index = 0;
   return {
     id: 'I6',
@@ -20,7 +20,7 @@ export function committedIsDurable(): Invariant {
         if (term === null || hash === null) {
           throw new Violation(
             'I6',
-            `${node.id} takes ${after.commit} for committed, its log ends at ${node.handed.last}`,
+            `${node.id} has commit index ${after.commit}, but its log ends at ${node.handed.last}`,
           );
         }
         const isNew = index > durable;
@@ -41,7 +41,7 @@ function requireDurable(
 ): void {
   const { index, term, configs } = what;
   const holders = new Set<NodeId>(
-    // A disk that was replaced or lied may have held it when it said so.
+    // Count a wiped or corrupted disk too: it may have had the entry when it acknowledged.
     world.nodes
       .filter(({ durable, tainted }) => tainted || durable.holds(index, term))
       .map(({ id }) => id),

@@ -3,10 +3,10 @@ import type { Index } from '../../src/raft/entry.ts';
 import { type CoreGlance, type Invariant, Violation, type WatchedNode } from '../watch.ts';
 
 /**
- * I9: a leader adds a configuration only when the one before is committed, and an entry of its own
- * term; and every majority of a configuration meets every majority of the next (thesis 4.1, 4.3).
- * Without the second, two leaders could each go one step from the same configuration, to two that
- * do not meet (Ongaro, raft-dev 2015): they would be siblings, not neighbours.
+ * I9: a leader appends a configuration only after committing the previous one and an entry of its
+ * own term, and all majorities of consecutive configurations overlap (thesis 4.1, 4.3). Without the
+ * own-term rule, two leaders could derive different configurations from the same one, with
+ * majorities that do not overlap (Ongaro, raft-dev 2015).
  */
 export function configurationSafety(): Invariant {
   const lastConfigAt = new Map<number, { readonly life: number; readonly index: Index }>();
@@ -36,7 +36,7 @@ export function configurationSafety(): Invariant {
       throw new Violation(
         'I9',
         `${node.id} goes from ${show(before.config)} to ${show(after.config)}: two majorities ` +
-          `need not meet`,
+          `might not overlap`,
       );
     },
   };

@@ -7,7 +7,7 @@ import type { Seat } from '../seat.ts';
 import { Violation } from '../watch.ts';
 import type { Workload } from '../workload.ts';
 
-/** Who leads a group, and its members as that node knows them. */
+/** The leader of a group, with its term and configuration. */
 export interface Leadership {
   readonly seat: Seat;
   readonly term: number;
@@ -15,9 +15,9 @@ export interface Leadership {
 }
 
 /**
- * I12: once healed, a group has a leader, every member has applied everything and holds the same
- * content, and nobody waits for anything. Returns null when that is so, else what is missing;
- * throws instead when `insist`. `unavailable` is an answer when too few whole disks are left.
+ * I12: after all faults are healed, a group has a leader, all members have applied the whole log
+ * and have the same content, and no request is pending. Returns null if so, otherwise the reason.
+ * With `insist` it throws instead, or returns `unavailable` if too few intact disks remain.
  */
 export function requireConvergence(clients: Workload, insist: boolean): string | null {
   const { group } = clients;
@@ -27,7 +27,7 @@ export function requireConvergence(clients: Workload, insist: boolean): string |
   throw new Violation('I12', `Convergence: after healing group ${group.id}: ${missing}`);
 }
 
-/** Who leads; null when nobody does. */
+/** Returns the group's current leadership; null if it has no leader. */
 export function leadershipOf(group: SimulatedGroup): Leadership | null {
   const seat = group.leader();
   const core = seat?.watched.core ?? null;
@@ -35,8 +35,8 @@ export function leadershipOf(group: SimulatedGroup): Leadership | null {
 }
 
 /**
- * I12, too: while nothing goes wrong, whoever led `before` goes on leading. A change of the members
- * that began before may still end: it can take the leader's vote.
+ * Part of I12: without faults, the leader in `before` remains the leader. The exception is a
+ * membership change that was already in progress, because it may demote the leader.
  */
 export function requireStability(group: SimulatedGroup, before: Leadership | null): void {
   const after = leadershipOf(group);
@@ -64,11 +64,11 @@ function whatIsMissing({ group, waiting }: Workload): string | null {
     if (seat === undefined || seat.node.retired) continue;
     const { life, machine, watched } = seat;
     const state = seat.isWitness ? seat.replica : machine;
-    if (life === null || state === null) return `${id} does not run`;
+    if (life === null || state === null) return `${id} is not running`;
     if (state.applied !== commit) return `${id} has applied ${state.applied} of ${commit}`;
     if (machine !== null) truth.agree(commit, machine.digest, id);
-    if (watched.owed > 0) return `${id} owes ${watched.owed} outcomes`;
-    if (watched.damaged) return `${id} waits for the copy that replaces its state`;
+    if (watched.owed > 0) return `${id} has ${watched.owed} pending requests`;
+    if (watched.damaged) return `${id} is waiting for a snapshot to repair its state`;
     if (watched.core?.recovering === true) return `${id} is still recovering`;
   }
   const holders = seats.filter(({ replica }) => replica?.isOutside !== true);
@@ -78,12 +78,12 @@ function whatIsMissing({ group, waiting }: Workload): string | null {
     ({ life, node, watched }) =>
       life !== null && !node.retired && watched.core?.config.voters.length === 0,
   );
-  if (stray !== undefined) return `${stray.id} was let in and nobody knows it`;
-  if (waiting > 0) return `${waiting} clients wait`;
+  if (stray !== undefined) return `${stray.id} was admitted but has no configuration`;
+  if (waiting > 0) return `${waiting} clients are still waiting`;
   return null;
 }
 
-/** The first entry whose changes one node has otherwise than another one that keeps them, too. */
+/** Returns the first log index at which the nodes' retained change histories differ, or null. */
 function differenceOf(histories: readonly (KeptHistory | null)[]): Index | null {
   const kept = histories.filter((history) => history !== null);
   const after = Math.max(...kept.map((history) => history.after));
@@ -99,10 +99,10 @@ function differenceOf(histories: readonly (KeptHistory | null)[]): Index | null 
   return null;
 }
 
-/** Whether lies of disks, or machines gone for good, took a majority away. */
+/** Whether disk corruption or permanently lost nodes have left the group without a majority. */
 function isUnavailable({ seats, chain }: SimulatedGroup): boolean {
   if (chain !== null) {
-    // Or the last node of a chain that had every entry, or one that its policy needs.
+    // A chain also stops if it loses its last complete node or falls below its minimum size.
     const main = seats[0]?.node.seats[0]?.group;
     const { complete = [], order = [], joining = [], minimum = 0 } = chain.newest ?? {};
     const running = seats.filter(({ node, life }) => !node.retired && life !== null);

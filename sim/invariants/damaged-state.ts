@@ -1,8 +1,8 @@
 import { type Invariant, Violation } from '../watch.ts';
 
 /**
- * I15: a node that found its state damaged neither reads it nor executes on it until the state was
- * replaced; `onReplaced` judges by what.
+ * I15: a node that has detected corruption neither reads nor executes commands until its state is
+ * replaced. `onReplaced` checks the replacement.
  */
 export function damagedState(): Invariant {
   return {

@@ -3,8 +3,8 @@ import { ACCOUNTS, BALANCE_AT_START, type Model } from '../model.ts';
 import { Violation } from '../watch.ts';
 
 /**
- * I11: at the end every acknowledged insert is there once, none that is known to have failed is
- * there, and none is there twice. Appended values likewise; the bank has what it started with.
+ * I11: in the final state, each acknowledged insert or append is present, each failed one is
+ * absent, and none is duplicated. The total balance of all accounts is unchanged.
  */
 export function requireExactlyOnce(history: History, model: Model): void {
   const times = model.times();
@@ -16,7 +16,7 @@ export function requireExactlyOnce(history: History, model: Model): void {
     if (!wrong) continue;
     throw new Violation(
       'I11',
-      `${op.kind} of ${op.value} by client ${client} ended ${outcome} and is there ${count} times`,
+      `${op.kind} of ${op.value} by client ${client} (${outcome}) was applied ${count} times`,
     );
   }
   const total = model.run({ kind: 'total' });

@@ -3,31 +3,30 @@ import type { Config } from '../../src/raft/config.ts';
 import { type CoreGlance, type Invariant, Violation } from '../watch.ts';
 
 /**
- * A leader may go on for this many election timeouts after a quorum fell silent. It looks once per
- * timeout at what it heard since the look before, so two are usual; its clock may run at half the
- * speed; and the last look may be put off by one tick.
+ * How many election timeouts a leader may last without a quorum. It checks once per timeout, so
+ * detection can take two. Its clock may run at half speed, and a check may be one tick late.
  */
 const TIMEOUTS_MAX = 5;
 
-/** The part of an election timeout that the time between two turns counts at most. */
+/** The gap between two turns counts as at most this fraction of an election timeout. */
 const STALL_SHARE = 0.2;
 
-/** How a node leads. */
+/** The tracked state of one leader. */
 interface Leadership {
   readonly life: number;
   readonly term: number;
   readonly config: Config;
-  /** Milliseconds led so far; a stall of the process, of which it knows nothing, counts little. */
+  /** Milliseconds spent as leader, excluding most of the time that the process was stalled. */
   awakeMs: number;
   turnAt: number;
-  /** When each follower was heard, in those milliseconds. */
+  /** When each follower last responded, as a value of `awakeMs`. */
   readonly heard: Map<NodeId, number>;
 }
 
 /**
- * I17: a leader that hears no quorum steps down (check-quorum, thesis 6.2), so that clients look
- * elsewhere and nobody refuses votes for its sake. The answers themselves are what counts here,
- * not what the core makes of them.
+ * I17: a leader that loses contact with a quorum steps down (check-quorum, thesis 6.2), so that it
+ * does not block clients or elections. The check observes the responses directly, without relying
+ * on the core's bookkeeping.
  */
 export function heardByQuorum(): Invariant {
   const leaderships = new Map<number, Leadership>();

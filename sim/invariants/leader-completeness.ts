@@ -1,11 +1,11 @@
 import { type Invariant, Violation } from '../watch.ts';
 
-/** Entries below the end that are looked at; more were looked at when they were decided. */
+/** How many of the newest committed entries are checked. Older ones were checked earlier. */
 const DEPTH = 2000;
 
 /**
- * I4, Leader Completeness (Raft figure 3): who is elected holds everything that was decided in
- * earlier terms. (A node that was paused may learn of its election when a later leader is at work.)
+ * I4, Leader Completeness (Raft figure 3): a new leader has all entries committed in earlier terms.
+ * Later terms are excluded, because a paused node may learn of its election late.
  */
 export function leaderCompleteness(): Invariant {
   return {

@@ -2,7 +2,7 @@ import type { NodeId } from '../../src/base/ids.ts';
 import type { Seat } from '../seat.ts';
 import { type Invariant, Violation } from '../watch.ts';
 
-/** I14: at no true moment do two nodes believe in a lease of theirs. */
+/** I14: two nodes never consider their leases valid at the same global time. */
 export function leaseExclusion(group: { readonly seats: readonly Seat[] }): Invariant {
   return {
     id: 'I14',

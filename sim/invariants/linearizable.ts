@@ -4,15 +4,15 @@ import type { Model } from '../model.ts';
 import { Violation } from '../watch.ts';
 import { type ExecutedLog, requireWitness } from '../witness.ts';
 
-/** What both judges found. */
+/** The combined result of the two history checkers. */
 export interface Judgement {
   readonly model: Model;
-  /** Keys the search gave up on. */
+  /** The number of keys for which the search reached its step limit. */
   readonly unknown: number;
   readonly keys: number;
 }
 
-/** I10: answers are linearizable where that was promised, and true of some state everywhere. */
+/** I10: every response matches some committed state, and is linearizable if it should be. */
 export function requireLinearizable(history: History, log: ExecutedLog): Judgement {
   const model = requireWitness(history, log);
   const verdicts = checkLinearizability(history.records);

@@ -2,7 +2,7 @@ import { type Invariant, Violation } from '../watch.ts';
 
 /**
  * I3, Log Matching (Raft figure 3): entries of the same index and term are the same, and so is
- * everything before them. Each entry is held against what any node ever had at (index, term).
+ * everything before them. Each entry is compared with what any node ever had at (index, term).
  */
 export function logMatching(): Invariant {
   return {

@@ -2,8 +2,8 @@ import type { HardState } from '../../src/raft/entry.ts';
 import { type Invariant, Violation, type WatchedNode } from '../watch.ts';
 
 /**
- * I7: term, commit and applied never go back within a life; a term is never voted in twice, over
- * all lives of a data directory.
+ * I7: term, commit index and applied index never decrease while a process runs. A node never votes
+ * twice in one term, even across restarts.
  */
 export function monotonicState(): Invariant {
   return {

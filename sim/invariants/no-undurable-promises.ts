@@ -4,8 +4,8 @@ import type { Found } from '../watch.ts';
 import { type Invariant, type Restart, Violation, type WatchedNode } from '../watch.ts';
 
 /**
- * I8: no message promises what a crash could take back, and what the journal called durable is
- * there after every crash. The second half proves the first: it asks the real recovery.
+ * I8: no message depends on state that a crash could lose, and every write that the journal
+ * reported as durable survives a crash. The second part is checked against the real recovery code.
  */
 export function noUndurablePromises(): Invariant {
   return {
@@ -20,13 +20,13 @@ export function noUndurablePromises(): Invariant {
       );
     },
     onRestart: (_world, node, start) => {
-      // A disk that lied may be missing anything; it must own up to it by recovering, or not start.
+      // A corrupted disk may have lost any data, so it is not checked here.
       if (start.found === null || node.tainted) return;
       if (start.found.recovering !== null) {
-        // A whole cluster that loses its power would not come back if crashes alone left doubts.
+        // If a crash alone forced recovery mode, a cluster could not restart after a power loss.
         throw new Violation(
           'I8',
-          `${node.id} doubts its journal after crashes alone: ${start.found.recovering}`,
+          `${node.id} is recovering without disk corruption: ${start.found.recovering}`,
         );
       }
       requireKept(node, start, start.found);
@@ -34,7 +34,7 @@ export function noUndurablePromises(): Invariant {
   };
 }
 
-/** What a message promises that is not durable; null when nothing. */
+/** Describes the non-durable state that a message depends on; null if there is none. */
 function missingFor(node: WatchedNode, message: Message): string | null {
   const { durable } = node;
   const { term, vote } = durable.hardState;
@@ -62,14 +62,14 @@ function requireKept(node: WatchedNode, { pending }: Restart, found: Found): voi
   if (!states.some((state) => state.term === term && state.vote === vote)) {
     throw new Violation(
       'I8',
-      `${node.id} comes back with term ${term} and vote ${String(vote)}; durable were term ` +
+      `${node.id} restarts with term ${term} and vote ${String(vote)}; durable were term ` +
         `${durable.hardState.term} and vote ${String(durable.hardState.vote)}`,
     );
   }
   const mark = found.mark?.index ?? 0;
   const marks = [durable.mark.index, ...pending.flatMap((write) => marksOf(write))];
   if (!marks.includes(mark)) {
-    throw new Violation('I8', `${node.id} comes back with a log after ${mark}, not ${marks[0]}`);
+    throw new Violation('I8', `${node.id} restarts with a log after ${mark}, not ${marks[0]}`);
   }
   if (pending.some(({ installed }) => installed?.index === mark)) return;
   const replacedFrom = Math.min(
@@ -81,7 +81,7 @@ function requireKept(node: WatchedNode, { pending }: Restart, found: Found): voi
     if (term === durable.termAt(index) || index >= replacedFrom) continue;
     throw new Violation(
       'I8',
-      `${node.id} comes back with ${term === null ? 'nothing' : `term ${term}`} at ${index}; ` +
+      `${node.id} restarts with ${term === null ? 'nothing' : `term ${term}`} at ${index}; ` +
         `durable was term ${String(durable.termAt(index))}, up to ${durable.last}`,
     );
   }

@@ -3,11 +3,11 @@ import { type Invariant, Violation } from '../watch.ts';
 
 /**
  * I18: a leader executes commands and answers weak reads only once the first entry of its term is
- * applied. Before that its state may lack entries that are committed: a command would stand on a
- * state that does not exist any more, a read would miss writes acknowledged by the leader before.
+ * applied. Before that its state may lack entries that are committed: a command would run on
+ * outdated state, and a read would miss writes acknowledged by the previous leader.
  */
 export function readyLeader(): Invariant {
-  /** What was committed when the leader of a term was elected. */
+  /** The global commit index at the time each term's leader was elected. */
   const floors = new Map<Term, Index>();
   return {
     id: 'I18',

@@ -3,8 +3,8 @@ import { hashEntry } from '../mirror.ts';
 import { type Invariant, Violation } from '../watch.ts';
 
 /**
- * I5, State Machine Safety (Raft figure 3): an index means the same entry everywhere; machines
- * apply only what is decided, in order, each entry to the state it names, and hold the same after.
+ * I5, State Machine Safety (Raft figure 3): all nodes apply the same entry at each index. They
+ * apply only committed entries, in order, each to its base state, and reach the same state.
  */
 export function stateMachineSafety(kind: Pick<MachineKind, 'baseOf' | 'digestOf'>): Invariant {
   return {

@@ -3,26 +3,26 @@ import type { Verified } from '../../src/db/verify.ts';
 import type { Index } from '../../src/raft/entry.ts';
 import { Violation } from '../watch.ts';
 
-/** I16: what nodes are said to hold at an index is what all hold there. */
+/** I16: cluster verification reports the same hash for all nodes at a given index. */
 export class Comparisons {
   readonly #digests = new Map<Index, string>();
   readonly #contents = new Map<Index, string>();
 
-  /** A comparison ended. `silent` are nodes that cannot have answered at any time of it. */
+  /** Checks a verification result. `silent` lists the nodes that cannot have responded. */
   require({ index, nodes }: Verified, full: boolean, silent: ReadonlySet<NodeId>): void {
     const known = full ? this.#contents : this.#digests;
     for (const { id, hash, error } of nodes) {
       if (hash === null) {
         if (error !== null && error !== '') continue;
-        throw new Violation('I16', `Nothing is said of ${id} at ${index}, and no reason is given`);
+        throw new Violation('I16', `${id} reported neither a hash nor an error at ${index}`);
       }
       if (silent.has(id)) {
-        throw new Violation('I16', `${id} cannot have answered, and is said to hold ${hash}`);
+        throw new Violation('I16', `${id} was unavailable, but is reported with hash ${hash}`);
       }
       const held = known.get(index) ?? hash;
       known.set(index, held);
       if (held === hash) continue;
-      throw new Violation('I16', `${id} is said to hold ${hash} at ${index}, others hold ${held}`);
+      throw new Violation('I16', `${id} reports hash ${hash} at ${index}, others report ${held}`);
     }
   }
 }

@@ -113,7 +113,7 @@ const BUGS: readonly Omit<Mutation, 'seeds'>[] = [
     what: 'a new member answers reads before it has the first entry of its epoch',
     ...JOINS,
     ...onCore((core, state) => {
-      // Joining at once is slow, but safe. Serving at once is not.
+      // Joining before catching up is slow, but safe. Serving reads that early is not.
       const report = core.report.bind(core);
       core.report = () => ({ ...report(), isCaughtUp: true });
       before(core, 'setLayout', (_layout, _cluster, now) => core.confirmLayout(now - 10));
@@ -186,7 +186,7 @@ const BUGS: readonly Omit<Mutation, 'seeds'>[] = [
   },
   {
     name: 'chain-any-node-restarts',
-    what: 'any node may go on with a chain that has lost its last member',
+    what: 'any node may restart a chain that has lost its last member',
     ...scenario([
       ...orders([0]),
       powerOff(3000, 0, 2000),

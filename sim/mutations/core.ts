@@ -4,17 +4,17 @@ import type { Mutation } from '../mutations.ts';
 import { bendEffects } from './messages.ts';
 import { deposedLeaders, fallenLeaders, QUICK } from './moments.ts';
 
-/** Leaders that are cut off, and many who read what others write. */
+/** Isolated leaders, with many clients reading and writing a single key. */
 const CUT_OFF = {
   setup: { nodes: 3, clients: 8, thinkMs: 20, keys: 1, longPercent: 0, executeMs: 0 },
   faults: deposedLeaders(),
 } as const;
 
-/** Bugs in what a core hears and decides. */
+/** Bugs in how the Raft core handles its input. */
 export const coreMutations: readonly Mutation[] = [
   {
     name: 'count-learner',
-    what: 'what a learner acknowledges counts as a voter’s',
+    what: 'an acknowledgement from a learner is counted as one from a voter',
     seeds: 100,
     setup: { nodes: 3, spares: 2 },
     core: (raft, { id }) => {
@@ -29,7 +29,7 @@ export const coreMutations: readonly Mutation[] = [
   },
   {
     name: 'count-one-voter-for-all',
-    what: 'what one follower acknowledges counts for another too',
+    what: 'an acknowledgement from one follower is counted for another too',
     seeds: 40,
     core: (raft, { id }) => {
       bendInput(raft, (message) => {
@@ -59,7 +59,7 @@ export const coreMutations: readonly Mutation[] = [
   },
   {
     name: 'ignore-higher-terms',
-    what: 'a leader does not listen to higher terms',
+    what: 'a leader ignores higher terms',
     seeds: 300,
     core: (raft) => {
       bendInput(raft, (message) => {
@@ -70,7 +70,7 @@ export const coreMutations: readonly Mutation[] = [
   },
   {
     name: 'read-without-round',
-    what: 'a leader answers reads from its commit index without asking anybody',
+    what: 'a leader answers reads from its commit index without a quorum check',
     seeds: 60,
     ...CUT_OFF,
     core: (raft) => {
@@ -95,7 +95,7 @@ export const coreMutations: readonly Mutation[] = [
   },
   {
     name: 'read-index-stale',
-    what: 'the index of a confirmed read lies before what was committed',
+    what: 'the index of a confirmed read is lower than the commit index',
     seeds: 60,
     core: (raft) => {
       bendEffects(raft, (effects) => ({
@@ -106,7 +106,7 @@ export const coreMutations: readonly Mutation[] = [
   },
   {
     name: 'read-confirmed-by-old-answers',
-    what: 'any answer heard after a read began confirms it, whenever it was asked for',
+    what: 'a response to a request sent before the read started confirms the read',
     seeds: 100,
     ...CUT_OFF,
     core: (raft) => {
@@ -119,7 +119,7 @@ export const coreMutations: readonly Mutation[] = [
   },
   {
     name: 'apply-before-commit',
-    what: 'what is in the log is applied whether it is committed or not',
+    what: 'uncommitted entries are applied',
     seeds: 20,
     core: (raft) => {
       bendEffects(raft, (effects) => {
@@ -140,7 +140,7 @@ export const coreMutations: readonly Mutation[] = [
   },
   {
     name: 'no-heartbeats',
-    what: 'a leader without news says nothing',
+    what: 'an idle leader sends no heartbeats',
     seeds: 20,
     core: (raft) => {
       bendEffects(raft, (effects) => ({
@@ -165,7 +165,7 @@ export const coreMutations: readonly Mutation[] = [
   },
   {
     name: 'lease-never-ends',
-    what: 'a leader believes in its lease as long as it believes to lead',
+    what: 'a lease never expires while the node considers itself the leader',
     seeds: 100,
     setup: { leases: true, nodes: 3 },
     core: (raft) => {
@@ -193,7 +193,7 @@ export const coreMutations: readonly Mutation[] = [
   },
   {
     name: 'forget-held-messages',
-    what: 'what waits for the disk is never sent',
+    what: 'messages that wait for a sync are never sent',
     seeds: 5,
     core: (raft) => {
       bendEffects(raft, (effects) => ({ ...effects, sendAfter: [] }));
@@ -224,7 +224,7 @@ function bendInput(raft: Raft, change: (message: Message, now: number) => Messag
   };
 }
 
-/** Answers reads at once where `picks` says so. */
+/** Confirms reads immediately, without a quorum, whenever `picks` returns true. */
 function answerReads(
   raft: Raft,
   index: () => number,

@@ -3,13 +3,13 @@ import { executionOf } from '../inside.ts';
 import type { Mutation } from '../mutations.ts';
 import { fallenLeaders, QUICK } from './moments.ts';
 
-/** Leaders that change all the time, with writes under way. */
+/** Frequent leader changes while writes are in progress. */
 const RESTLESS = {
   setup: { nodes: 5, clients: 5, thinkMs: 50, keys: 1, ...QUICK },
   faults: fallenLeaders(300),
 } as const;
 
-/** Bugs in when a leader executes and answers. */
+/** Bugs in which a leader executes commands or serves reads when it must not. */
 export const executionMutations: readonly Mutation[] = [
   {
     name: 'execute-before-own-entry',
@@ -20,7 +20,7 @@ export const executionMutations: readonly Mutation[] = [
   },
   {
     name: 'execute-before-own-entry-blind',
-    what: 'the same, and no machine and no invariant looks at the state an entry stands on',
+    what: 'a new leader executes too early, and the base state of entries is not checked',
     seeds: 200,
     ...RESTLESS,
     breaks: 'an entry for another state is skipped',

@@ -1,13 +1,13 @@
 import type { Mutation } from '../mutations.ts';
 import { fallenLeaders, QUICK } from './moments.ts';
 
-/** Long transactions whose entries come one by one, and leaders that do not get to the last. */
+/** Multi-entry transactions, and leaders that crash before replicating the last entry. */
 const PARTS = {
   setup: { nodes: 3, clients: 5, thinkMs: 50, longPercent: 60, uncommittedBytesMax: 1, ...QUICK },
   faults: fallenLeaders(300),
 } as const;
 
-/** Rules of page versions, checkpoints and readers that the machine breaks. */
+/** Bugs in the model state machine's versions, checkpoints and readers. */
 export const machineMutations: readonly Mutation[] = [
   {
     name: 'publish-parts',
@@ -35,23 +35,23 @@ export const machineMutations: readonly Mutation[] = [
     seeds: 200,
     ...PARTS,
     setup: { ...PARTS.setup, compactBytes: 400, trailingBytes: 0 },
-    breaks: 'a checkpoint stands before an open transaction',
+    breaks: 'a checkpoint precedes an open transaction',
   },
   {
     name: 'read-uncommitted',
-    what: 'readers see what the leader executed and nobody committed',
+    what: 'readers see uncommitted changes on the leader',
     seeds: 60,
     breaks: 'readers see committed values',
   },
   {
     name: 'reader-moves',
-    what: 'a reader sees what is committed while it reads',
+    what: 'a reader sees changes committed after it started',
     seeds: 60,
     breaks: 'readers see one version',
   },
   {
     name: 'ignore-checksums',
-    what: 'a damaged page is read as if it were what was written',
+    what: 'a corrupted page is read without an error',
     seeds: 100,
     breaks: 'pages have checksums',
   },
@@ -59,6 +59,6 @@ export const machineMutations: readonly Mutation[] = [
     name: 'stand-on-committed',
     what: 'an entry names the committed state, not the newest one that it was executed on',
     seeds: 40,
-    breaks: 'entries stand on the newest state',
+    breaks: 'entries build on the newest state',
   },
 ];

@@ -3,11 +3,11 @@ import type { Message } from '../../src/raft/message.ts';
 import type { Raft } from '../../src/raft/raft.ts';
 import type { Mutation } from '../mutations.ts';
 
-/** Bugs in what a core says to the others. */
+/** Bugs in the messages that the Raft core sends. */
 export const messageMutations: readonly Mutation[] = [
   {
     name: 'promise-before-durable',
-    what: 'messages that promise something leave before the disk is waited for',
+    what: 'votes and acknowledgements are sent before the sync completes',
     seeds: 5,
     core: (raft) => {
       bendEffects(raft, (effects) => ({
@@ -65,7 +65,7 @@ export const messageMutations: readonly Mutation[] = [
   },
   {
     name: 'heartbeat-commit-unbounded',
-    what: 'a heartbeat tells the commit index whatever the follower has acknowledged',
+    what: 'a heartbeat carries a commit index beyond what the follower has acknowledged',
     seeds: 100,
     core: (raft) => {
       bendMessages(raft, (message) =>
@@ -134,7 +134,7 @@ export const messageMutations: readonly Mutation[] = [
   },
 ];
 
-/** Changes the effects a core asks for. */
+/** Intercepts and modifies the effects that a core emits. */
 export function bendEffects(raft: Raft, change: (effects: Effects) => Effects): void {
   const take = raft.takeEffects.bind(raft);
   raft.takeEffects = () => {
@@ -143,7 +143,7 @@ export function bendEffects(raft: Raft, change: (effects: Effects) => Effects): 
   };
 }
 
-/** Changes, or swallows, the messages a core sends. */
+/** Modifies or drops the messages that a core sends. */
 function bendMessages(raft: Raft, change: (message: Message) => Message | null): void {
   bendEffects(raft, (effects) => ({
     ...effects,

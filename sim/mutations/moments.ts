@@ -1,7 +1,7 @@
-/** Faults that make the moment of a deliberate bug, which drawn ones rarely do. */
+/** Fault schedules that trigger deliberate bugs which random faults rarely expose. */
 import type { Fault } from '../plan.ts';
 
-/** Elections within a second, on a network and disks that allow it. */
+/** A fast network, fast disks and short timeouts, so that elections finish within a second. */
 export const QUICK = {
   electionTimeoutMs: 600,
   heartbeatIntervalMs: 60,
@@ -10,7 +10,7 @@ export const QUICK = {
   syncMs: 1,
 } as const;
 
-/** Leader after leader dies, every second time in the middle of a sync, and comes back later. */
+/** Repeatedly crashes the current leader, every second time during a sync. */
 export function fallenLeaders(downMs: number): readonly Fault[] {
   return Array.from({ length: 9 }, (_, i) => ({
     kind: 'crash',
@@ -23,8 +23,8 @@ export function fallenLeaders(downMs: number): readonly Fault[] {
 }
 
 /**
- * Leader after leader is cut off with writes under way, and goes on as a follower: what it executed
- * last is on no other disk.
+ * Repeatedly isolates the current leader during writes. It rejoins as a follower with entries that
+ * no other node has.
  */
 export function deposedLeaders(): readonly Fault[] {
   return Array.from({ length: 7 }, (_, i) => ({
@@ -36,7 +36,7 @@ export function deposedLeaders(): readonly Fault[] {
   }));
 }
 
-/** All followers lose their connections to a leader that lives on, and that nobody can reach. */
+/** Resets the followers' connections to the leader, which keeps running but is isolated. */
 export function lostConnections(): readonly Fault[] {
   return [2000, 5000, 8000].flatMap((at): Fault[] => [
     { kind: 'transfer', at, to: 0 },
@@ -46,7 +46,7 @@ export function lostConnections(): readonly Fault[] {
   ]);
 }
 
-/** One of three nodes after another starts again, all the time. */
+/** Restarts three nodes in rotation. */
 export function restarts(): readonly Fault[] {
   return Array.from({ length: 24 }, (_, i) => ({
     kind: 'crash',
@@ -58,7 +58,7 @@ export function restarts(): readonly Fault[] {
   }));
 }
 
-/** Two of three nodes after another lose sight of each other; both see the third. */
+/** Partitions each pair of three nodes in turn, while both can still reach the third. */
 export function bridges(): readonly Fault[] {
   const pairs = [
     [0, 1],
@@ -77,7 +77,7 @@ export function bridges(): readonly Fault[] {
   }));
 }
 
-/** Voters are demoted and promoted in turn, all the time. */
+/** Repeatedly demotes and promotes voters. */
 export function reconfigurations(): readonly Fault[] {
   return Array.from({ length: 32 }, (_, i) => ({
     kind: 'reconfigure',
@@ -87,7 +87,7 @@ export function reconfigurations(): readonly Fault[] {
   }));
 }
 
-/** A sync of each node fails, and soon after its machine loses its power. */
+/** On each node in turn, fails a sync and then cuts the power. */
 export function failedSyncs(): readonly Fault[] {
   return Array.from({ length: 6 }, (_, i) => 1200 + 1300 * i).flatMap((at, i): Fault[] => [
     { kind: 'disk-error', at, node: i % 3, operation: 'sync' },
@@ -96,8 +96,8 @@ export function failedSyncs(): readonly Fault[] {
 }
 
 /**
- * Of three nodes one misses something that the other two write; then the disk of one of these two
- * loses it, and the other cannot be reached: who is left must not go on.
+ * Node 2 misses writes that nodes 0 and 1 commit. Then node 1's disk loses them and node 0 is
+ * isolated. Nodes 1 and 2 must not elect a leader.
  */
 export function betrayals(): readonly Fault[] {
   return [1200, 3900, 6600].flatMap((at): Fault[] => [
@@ -109,7 +109,7 @@ export function betrayals(): readonly Fault[] {
   ]);
 }
 
-/** The same with a data directory that is made anew. */
+/** Like `betrayals`, but node 1's data directory is wiped instead of corrupted. */
 export function wipedWitness(): readonly Fault[] {
   return [
     { kind: 'transfer', at: 700, to: 0 },

@@ -1,7 +1,7 @@
 import type { Mutation } from '../mutations.ts';
 import { deposedLeaders, fallenLeaders, QUICK, restarts } from './moments.ts';
 
-/** SQLite under load, with a checkpoint every few entries and readers that take their time. */
+/** SQLite under load, with a checkpoint every few entries and slow readers. */
 const BUSY = {
   machine: 'sqlite',
   nodes: 3,
@@ -13,13 +13,13 @@ const BUSY = {
   ...QUICK,
 } as const;
 
-/** Rules of page versions that the real machine breaks. */
+/** Bugs in the page versions of the SQLite state machine. */
 export const pageMutations: readonly Mutation[] = [
   {
     name: 'overwrite-read-pages',
     what: 'a checkpoint overwrites pages that older readers still need',
     seeds: 40,
-    // Old versions are in memory, but for those of before the last start.
+    // Restarts are needed: only pages from before the last start are read from disk.
     setup: { ...BUSY, clients: 8, machineMs: 300, longPercent: 0 },
     faults: restarts(),
     pages: (versions) => {
@@ -72,7 +72,7 @@ export const pageMutations: readonly Mutation[] = [
   },
   {
     name: 'checkpoint-pages-ahead',
-    what: 'a checkpoint is said to stand for one entry more than it holds',
+    what: 'a checkpoint claims one entry more than it holds',
     seeds: 20,
     setup: BUSY,
     faults: restarts(),

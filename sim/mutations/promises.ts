@@ -6,7 +6,7 @@ import type { Mutation } from '../mutations.ts';
 export const promiseMutations: readonly Mutation[] = [
   {
     name: 'answer-before-commit',
-    what: 'a write is answered as soon as it has its place in the log',
+    what: 'a write is acknowledged when it is appended, before it is committed',
     seeds: 40,
     replica: (replica) => {
       const propose = replica.propose.bind(replica);
@@ -27,7 +27,7 @@ export const promiseMutations: readonly Mutation[] = [
   },
   {
     name: 'answer-from-dropped',
-    what: 'a write whose place another entry took is answered with what it gave before',
+    what: 'a write whose entry was overwritten is reported as successful',
     seeds: 100,
     replica: (replica) => {
       const propose = replica.propose.bind(replica);
@@ -47,7 +47,7 @@ export const promiseMutations: readonly Mutation[] = [
   },
   {
     name: 'unknown-is-failed',
-    what: 'a write of unknown outcome is answered as not done',
+    what: 'a write of unknown outcome is reported as failed',
     seeds: 100,
     replica: (replica) => {
       bendOutcome(replica, (outcome) =>
@@ -74,7 +74,7 @@ export const promiseMutations: readonly Mutation[] = [
   },
   {
     name: 'propose-twice',
-    what: 'now and then a write takes two places in the log',
+    what: 'some writes are appended to the log twice',
     seeds: 10,
     replica: (replica) => {
       const propose = replica.propose.bind(replica);
@@ -87,7 +87,7 @@ export const promiseMutations: readonly Mutation[] = [
   },
   {
     name: 'read-here-and-now',
-    what: 'a linearizable read is answered from what is applied here',
+    what: 'a linearizable read is served from local state without confirmation',
     seeds: 10,
     replica: (replica) => {
       replica.read = (_deadline, done) => {

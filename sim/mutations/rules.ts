@@ -12,11 +12,11 @@ const LEASES = {
   heartbeatIntervalMs: 100,
 } as const;
 
-/** Rules of the protocol that are left out. */
+/** Bugs that omit a rule of the Raft protocol. */
 export const ruleMutations: readonly Mutation[] = [
   {
     name: 'no-check-quorum',
-    what: 'a leader that hears no quorum goes on leading (thesis 6.2)',
+    what: 'a leader without a quorum does not step down (thesis 6.2)',
     seeds: 40,
     core: (raft) => {
       const state = stateOf(raft);
@@ -97,7 +97,7 @@ export const ruleMutations: readonly Mutation[] = [
       const state = stateOf(raft);
       const step = raft.step.bind(raft);
       const take = raft.takeEffects.bind(raft);
-      // One entry an append, which is allowed: so an older one is counted without a newer one.
+      // Send one entry per append, so that an old entry can reach a majority on its own.
       raft.takeEffects = () =>
         pretending(state.settings, 'appendBytesMax', { value: 1, act: take });
       raft.step = (message, now) => {
@@ -112,7 +112,7 @@ export const ruleMutations: readonly Mutation[] = [
   },
   {
     name: 'truncate-always',
-    what: 'an append takes away everything behind the entry before it (openraft)',
+    what: 'every append truncates the log after its previous entry (openraft)',
     seeds: 100,
     setup: { nodes: 3, clients: 5, thinkMs: 50 },
     core: (raft) => {
@@ -149,7 +149,7 @@ export const ruleMutations: readonly Mutation[] = [
   },
   {
     name: 'shortcut-with-leases',
-    what: 'a lost connection to the leader frees its followers although they promised a lease',
+    what: 'followers ignore the lease when their connection to the leader closes',
     seeds: 60,
     setup: LEASES,
     faults: lostConnections(),
@@ -170,10 +170,10 @@ export const ruleMutations: readonly Mutation[] = [
     name: 'restart-forgets-lease',
     what: 'a voter that restarts does not wait for the end of a lease it may have promised',
     seeds: 60,
-    // Nobody writes: or the one that hears nothing would have too short a log to be elected.
+    // Avoid writes, or the isolated node's log would be too short to win an election.
     setup: { ...LEASES, clients: 1, thinkMs: 5000 },
-    // One follower does not hear the leader and asks the other, which does. That one dies and is
-    // back when the leader cannot be heard any more.
+    // One follower loses the leader and requests a vote from the other follower. That follower
+    // restarts, and by then it cannot reach the leader either.
     faults: [2000, 6000].flatMap((at): Fault[] => [
       { kind: 'transfer', at, to: 0 },
       {
@@ -195,10 +195,10 @@ export const ruleMutations: readonly Mutation[] = [
   },
   {
     name: 'lease-through-transfer',
-    what: 'a leader believes in its lease while it hands over, and after (etcd-io/raft #99)',
+    what: 'a leader uses its lease during and after a transfer (etcd-io/raft #99)',
     seeds: 60,
     setup: { ...LEASES, syncMs: 5 },
-    // The leader asks another to stand, and does not hear any more that it did.
+    // The leader starts a transfer, and then receives no messages about the election.
     faults: [2000, 4000, 6000, 8000].flatMap((at): Fault[] => [
       { kind: 'transfer', at, to: null },
       { kind: 'isolate', at: at + 2 + at / 1000, node: 'leader', way: 'send-only', forMs: 700 },

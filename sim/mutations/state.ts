@@ -5,7 +5,7 @@ import { deposedLeaders, QUICK, wipedWitness } from './moments.ts';
 /** A log that is compacted all the time. */
 const GREEDY = { compactBytes: 400, trailingBytes: 0 } as const;
 
-/** Bugs in how the driver's calls to a machine are answered. */
+/** Bugs in the state machine's responses to the driver. */
 export const stateMutations: readonly Mutation[] = [
   {
     name: 'skip-entry',
@@ -19,7 +19,7 @@ export const stateMutations: readonly Mutation[] = [
   },
   {
     name: 'keep-uncommitted',
-    what: 'what a leader executed stays although it does not lead any more',
+    what: 'uncommitted changes are kept after leadership is lost',
     seeds: 60,
     setup: { nodes: 3, clients: 5, thinkMs: 50, ...QUICK },
     faults: deposedLeaders(),
@@ -27,7 +27,7 @@ export const stateMutations: readonly Mutation[] = [
   },
   {
     name: 'persist-nothing',
-    what: 'the state is called durable without having been written',
+    what: 'the state is reported as durable without being written',
     seeds: 60,
     setup: GREEDY,
     machine: (machine) =>
@@ -39,7 +39,7 @@ export const stateMutations: readonly Mutation[] = [
   },
   {
     name: 'persist-index-ahead',
-    what: 'a checkpoint is said to stand for one entry more than it holds',
+    what: 'a checkpoint claims one entry more than it holds',
     seeds: 60,
     setup: GREEDY,
     machine: (machine) =>
@@ -53,7 +53,7 @@ export const stateMutations: readonly Mutation[] = [
   },
   {
     name: 'restore-nothing',
-    what: 'an installed snapshot is not taken over by the machine',
+    what: 'the state machine ignores an installed snapshot',
     seeds: 60,
     setup: GREEDY,
     machine: (machine) =>
@@ -117,7 +117,7 @@ export const stateMutations: readonly Mutation[] = [
   },
 ];
 
-/** `machine` with some calls of its own. */
+/** Wraps `machine`, overriding the methods in `calls`. */
 function bend(machine: Machine, calls: Partial<Machine>): Machine {
   return {
     get applied() {
@@ -166,7 +166,7 @@ function bend(machine: Machine, calls: Partial<Machine>): Machine {
   };
 }
 
-/** A machine that knows its applied index wrongly until it is given something to apply. */
+/** Wraps `machine` so that its applied index is off by `by` until it applies an entry. */
 function misjudged(machine: Machine, by: number): Machine {
   const start = machine.applied;
   const bent = bend(machine, {});

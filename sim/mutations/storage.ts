@@ -5,11 +5,11 @@ import type { Mutation } from '../mutations.ts';
 import type { Found } from '../watch.ts';
 import { betrayals, failedSyncs, QUICK } from './moments.ts';
 
-/** Bugs between the core and the platter. */
+/** Bugs in the storage layer, between the core and the disk. */
 export const storageMutations: readonly Mutation[] = [
   {
     name: 'acknowledge-before-sync',
-    what: 'the journal calls a write durable as soon as it was asked to flush',
+    what: 'the journal reports a write as durable before the flush completes',
     seeds: 5,
     journal: (journal) => eager(journal),
   },
@@ -35,7 +35,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: 'ignore-failed-sync',
-    what: 'a failed sync is taken for a good one (fsyncgate)',
+    what: 'a failed sync is treated as successful (fsyncgate)',
     seeds: 60,
     setup: { nodes: 3, ...QUICK },
     faults: failedSyncs(),
@@ -46,7 +46,7 @@ export const storageMutations: readonly Mutation[] = [
           try {
             file.sync();
           } catch {
-            // The bug: nobody hears of it.
+            // The deliberate bug: the error is ignored.
           }
         },
         syncSoon: (done) => {
@@ -73,7 +73,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: 'late-hard-state',
-    what: 'term and vote are written with the write after',
+    what: 'term and vote are not stored until the next write',
     seeds: 10,
     journal: (journal) => lateHardState(journal),
   },
@@ -92,7 +92,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: 'cut-tail-at-restart',
-    what: 'recovery takes the last entry for torn although it was acknowledged',
+    what: 'recovery discards the last entry as torn although it was acknowledged',
     seeds: 40,
     restored: (found) =>
       change(found, ({ entries, commit, mark }) => {
@@ -110,7 +110,7 @@ export const storageMutations: readonly Mutation[] = [
   },
 ];
 
-/** An object whose methods still work when they are taken out of it. */
+/** Returns `disk` as an object with bound methods, so that it can be spread. */
 function methods(disk: Disk): Disk {
   return {
     open: (path, mode) => disk.open(path, mode),

@@ -23,9 +23,9 @@ const SCHEMA = `
     owner REFERENCES person ON DELETE CASCADE ON UPDATE CASCADE)`;
 
 /**
- * Runs the history of a seed; throws when something does not hold. Gives how often each thing
- * happened. In the end all files are equal, also a new one. While clocks are right, each row of
- * `plain` has its last write. With one shard and no copy, both rows of a `pair` are always equal.
+ * Runs the history for a seed and returns event counts. Throws unless all of these hold: all files
+ * end up equal, including a newly added one; without clock skew, each row of `plain` has its last
+ * write; with one shard and no table copy, both rows of a `pair` are always equal.
  */
 export async function runHistory(seed: number): Promise<ReadonlyMap<string, number>> {
   await using world = await World.start(seed % 3 === 0 ? 3 : 1);
@@ -34,7 +34,7 @@ export async function runHistory(seed: number): Promise<ReadonlyMap<string, numb
   return history.counts;
 }
 
-/** A scan would take a missing row for a deleted one, and the files would converge without it. */
+/** Checks for lost rows. A scan would treat them as deleted, so convergence would hide them. */
 function requireNoRowMissing({ sidecar: { isReady, replica } }: Site): void {
   if (!isReady || !replica.checkSchema() || replica.log.backlog.rows > 0) return;
   const isWaiting = `SELECT 1 FROM ${WAITING} WHERE slot = ? AND key = ?`;
@@ -176,7 +176,7 @@ class History {
     const unknown = new QuorliteError('unknown-outcome', INJECTED);
     shards.execute = async (request) => {
       if (happens('late requests')) {
-        // A proposal that outlives its sidecar can stop a table, which needs a person.
+        // Do not delay schema proposals: a late one can stop a table until it is resumed manually.
         if (!Buffer.from(request.work).includes('json_each'))
           this.#late.push(() => real.execute(request));
         throw unknown;

@@ -1,5 +1,5 @@
 // Applications and their sidecars, step by step on one thread. Files, triggers and shards are the
-// real ones; the order of steps, the clocks and the failures are the caller's.
+// real ones; the caller controls the order of steps, the clocks and the failures.
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -18,7 +18,7 @@ import { contentOf, rowsOf } from '../../test/sidecar/content.ts';
 /** The steps of a sidecar, in the driver's order. */
 export const STEPS = ['agree', 'collect', 'send', 'receive', 'copy', 'scan', 'resolve'] as const;
 
-/** More rounds mean that the sidecars never come to rest. */
+/** If the sidecars are still busy after this many rounds, they are considered livelocked. */
 const ROUNDS_MAX = 300;
 
 /** One machine: an application, its file and its sidecar. */
@@ -28,9 +28,9 @@ export class Site {
   readonly warnings: string[] = [];
   /** How far its clock is ahead. */
   skewMs = 0;
-  /** Take effect with the next start of the sidecar. */
+  /** Options for the next start of the sidecar. */
   options: Partial<ReplicatorOptions> = {};
-  /** What the sidecar calls; methods can be replaced by ones that fail. */
+  /** The shards as this sidecar sees them. Tests replace methods to inject failures. */
   readonly shards: Shards;
   #replicator: Replicator | null = null;
 
@@ -42,7 +42,7 @@ export class Site {
     this.app.function('julianday', () => (world.nowMs + this.skewMs) / 86_400_000 + 2_440_587.5);
   }
 
-  /** Starts the sidecar when it does not run. */
+  /** Returns the sidecar, starting it if necessary. */
   get sidecar(): Replicator {
     const warn = (message: string): void => void this.warnings.push(message);
     const options = { include: [], exclude: [], transactionRows: 100_000, warn, ...this.options };
@@ -58,7 +58,7 @@ export class Site {
     return rowsOf(this.app, sql);
   }
 
-  /** Runs steps once each; says whether one had work. */
+  /** Runs each named step once. Returns whether any found work. */
   async step(...names: readonly (typeof STEPS)[number][]): Promise<boolean> {
     let isBusy = false;
     for (const name of names)
@@ -66,14 +66,14 @@ export class Site {
     return isBusy;
   }
 
-  /** The sidecar loses all that is not in the file. */
+  /** Kills the sidecar, discarding its in-memory state. */
   crash(): void {
     this.#replicator?.replica.file[Symbol.dispose]();
     this.#replicator = null;
   }
 }
 
-/** Sites around the shards of one node. */
+/** A set of sites that share the shards of a one-node cluster. */
 export class World implements AsyncDisposable {
   readonly sites: Site[] = [];
   readonly cluster: TestCluster;
@@ -90,7 +90,7 @@ export class World implements AsyncDisposable {
     return new World(await TestCluster.start(1, { keepsChanges: true }), shards);
   }
 
-  /** A site whose file begins with `sql`. */
+  /** Adds a site whose file is initialized with `sql`. */
   add(sql = ''): Site {
     const site = new Site(join(this.#directory, `${this.sites.length}.db`), this);
     this.sites.push(site);
@@ -98,14 +98,14 @@ export class World implements AsyncDisposable {
     return site;
   }
 
-  /** Two sites that begin with `sql`, and have exchanged everything. */
+  /** Adds two sites initialized with `sql`, and runs them until they converge. */
   async pair(sql: string): Promise<readonly [Site, Site]> {
     const sites = [this.add(sql), this.add(sql)] as const;
     await this.converge();
     return sites;
   }
 
-  /** The application of `site` executes `sql`, a moment later. */
+  /** Advances the clock and executes `sql` as the application of `site`. */
   write(site: Site, sql: string): void {
     this.nowMs += 10;
     site.app.exec(sql);
@@ -114,7 +114,7 @@ export class World implements AsyncDisposable {
   /** Runs these sidecars, or all, until none has work. */
   async settle(...sites: readonly Site[]): Promise<void> {
     for (let [round, isBusy] = [0, true]; isBusy; round++) {
-      assert.ok(round < ROUNDS_MAX, 'The sidecars do not come to rest');
+      assert.ok(round < ROUNDS_MAX, 'The sidecars never become idle');
       isBusy = false;
       for (const site of sites.length > 0 ? sites : this.sites)
         if (await site.step(...STEPS)) isBusy = true;
