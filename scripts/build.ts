@@ -1,4 +1,4 @@
-// npm run build: src/ becomes dist/, from nothing, so that no file of an earlier build lives on.
+// npm run build: compiles src/ to dist/, which is deleted first so that no stale file remains.
 
 import { spawnSync } from 'node:child_process';
 import { rmSync } from 'node:fs';

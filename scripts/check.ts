@@ -1,4 +1,4 @@
-// npm run check: everything that can be said about the code without running the product.
+// npm run check: runs all static checks.
 //
 //   npm run check                every step; nothing is written
 //   npm run check -- lint tidy   some steps
@@ -48,7 +48,7 @@ if (unknown.length > 0) {
   process.exitCode = failed.length > 0 ? 1 : 0;
 }
 
-/** Runs one step and prints what it said only when it failed. */
+/** Runs one step, and prints its output only if it fails. */
 async function passes(step: Step): Promise<boolean> {
   const startedMs = performance.now();
   const child = spawn(process.execPath, step.args, {

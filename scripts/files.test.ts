@@ -6,7 +6,7 @@ import { test } from 'node:test';
 
 import { listFiles } from './files.ts';
 
-test('listFiles() finds files in order and skips what nobody wrote', (t) => {
+test('listFiles() finds files in order and skips generated folders', (t) => {
   const root = mkdtempSync(join(tmpdir(), 'quorlite-files-'));
   t.after(() => rmSync(root, { recursive: true }));
   for (const folder of ['b/c', 'node_modules/x', 'dist']) {

@@ -1,7 +1,7 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Folders nobody wrote by hand. */
+/** Folders with generated or downloaded files. */
 const FOLDERS_SKIPPED: ReadonlySet<string> = new Set([
   '.git',
   'node_modules',

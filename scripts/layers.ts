@@ -1,13 +1,12 @@
-// The architecture, as data. A layer is a folder of src/ with one responsibility; it may import
-// itself and the layers on its line, and nothing else of ours. Layers stand in the order in which
-// imports may go: a layer names only layers above it. A new dependency is a decision: make it here,
-// with its reason.
+// The architecture, as data. A layer is a folder of src/ with one responsibility. It may import
+// only itself and the layers in its `imports`, which must be listed above it. When you add a
+// dependency, give the reason here.
 
 /** What one layer may use. */
 export interface Layer {
   /** The other layers it may import. */
   readonly imports: readonly string[];
-  /** Pure and synchronous: it imports no package and nothing of Node's. */
+  /** The layer is pure and synchronous: it imports no packages and no Node modules. */
   readonly pure?: true;
 }
 
@@ -15,7 +14,7 @@ export interface Layer {
 export const LAYERS: Readonly<Record<string, Layer>> = {
   base: { imports: [], pure: true },
 
-  // Spans, when the application has OpenTelemetry.
+  // Creates tracing spans if the application uses OpenTelemetry.
   trace: { imports: ['base'] },
 
   raft: { imports: ['base'], pure: true },
@@ -28,9 +27,9 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   access: { imports: ['base', 'command'] },
 
   storage: { imports: ['base', 'raft'] },
-  // Values are written as in results (`result`); entries (`raft`) have changes.
+  // Uses the value encoding of `result` and the log index type of `raft`.
   changes: { imports: ['base', 'raft', 'result', 'sql', 'storage'] },
-  // Listeners for nodes (`peer`) and clients (`serve`) use it; a node is given it (`host`, `db`).
+  // Used by the peer and client listeners (`peer`, `serve`); passed through `host` and `db`.
   tls: { imports: ['base'] },
   // Loads the gRPC packages, so other layers import it only when gRPC is asked for.
   grpc: { imports: ['base'] },
@@ -38,15 +37,15 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   peer: { imports: ['base', 'raft', 'chain', 'tls', 'grpc'] },
   // Writers of results read rows from the engine's heap through an interface of `result`.
   engine: { imports: ['base', 'result'] },
-  // Page versions are files to SQLite (`engine`), and end up on the disk (`storage`).
+  // Presents page versions to SQLite as files (`engine`), and writes them to disk (`storage`).
   pages: { imports: ['base', 'storage', 'engine'] },
-  // Looks for keywords in a statement (`sql`), to judge what its client may use.
+  // Scans statements for keywords (`sql`) to check the client's permissions.
   execute: { imports: ['base', 'sql', 'command', 'result', 'changes', 'engine'] },
   // Converts values of JavaScript and SQLite by the rules of `command`, as `api` does.
   functions: { imports: ['base', 'command', 'engine'] },
 
   replica: { imports: ['base', 'raft', 'chain', 'storage', 'peer'] },
-  // The replica's port for a database, with everything above behind it.
+  // Implements the replica's state machine interface for a database, using the layers above.
   machine: {
     imports: [
       'base',
@@ -62,13 +61,13 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'replica',
     ],
   },
-  // The host makes cores (`raft`) for its replicas and reads their configurations.
+  // The host creates cores (`raft`) for its replicas and reads their configurations.
   host: { imports: ['base', 'raft', 'chain', 'storage', 'tls', 'peer', 'replica'] },
   // `quorlite/raft`: exports the core and its ports, and runs an application's machine on a host.
   consensus: { imports: ['base', 'raft', 'storage', 'peer', 'replica', 'host'] },
 
-  // Members and roles (`raft`) are part of what a database tells about itself; questions between
-  // databases travel as calls (`peer`).
+  // A database's status includes members and roles (`raft`). Requests between nodes are sent as
+  // calls (`peer`).
   db: {
     imports: [
       'base',
@@ -84,12 +83,12 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     ],
   },
 
-  // Statements (`command`) are what its port takes. Looks for values that stand in quotes (`sql`).
-  // Shows users as nodes describe them (`access`).
+  // Sends statements (`command`), detects parameters inside quotes (`sql`), and uses the types for
+  // users (`access`).
   api: { imports: ['base', 'trace', 'sql', 'command', 'changes', 'access'] },
 
-  // Reads its table from results (`result`), also that of a node that does not run (`machine`); a
-  // group has founders (`raft`) and a node (`host`). Writes files as `api` does.
+  // Reads the catalog table from results (`result`), even on a stopped node (`machine`). Creates
+  // groups (`raft`, `host`), and reuses the file helpers of `api`.
   catalog: {
     imports: [
       'base',
@@ -105,8 +104,8 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     ],
   },
 
-  // Statements (`command`) and result formats (`result`) are what a protocol asks `db` with. Hrana
-  // tells texts with one statement from others (`sql`).
+  // Protocols call `db` with statements (`command`) and result formats (`result`). Hrana detects
+  // SQL with more than one statement (`sql`).
   serve: {
     imports: [
       'base',
@@ -121,21 +120,20 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'access',
     ],
   },
-  // Makes requests of its own for the port of `api`.
+  // Builds its own requests and sends them through `api`.
   libsql: { imports: ['base', 'command', 'api'] },
-  // Saves files as `api` does.
+  // Reuses the file-saving helper of `api`.
   archive: { imports: ['base', 'db', 'api'] },
-  // Ends a wait as `api` does.
+  // Reuses the abortable wait of `api`.
   discovery: { imports: ['base', 'api'] },
-  // What a sink wants is a setting of its database (`command`).
+  // Sinks are configured in the database settings (`command`).
   sinks: { imports: ['base', 'command', 'changes', 'db'] },
   // Reads the application's schema (`sql`), locks its file (`storage`), and keeps its rows in
   // databases (`db`, `catalog`). Has metrics of its own (`serve`).
   sidecar: {
     imports: ['base', 'sql', 'command', 'result', 'storage', 'changes', 'db', 'catalog', 'serve'],
   },
-  // Puts a node together: the listener for clients (`serve`), backups (`archive`) and `discovery`
-  // are parts of it.
+  // Assembles a node, including the client listener (`serve`), backups (`archive`) and `discovery`.
   library: {
     imports: [
       'base',
@@ -157,7 +155,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     ],
   },
   client: { imports: ['base', 'trace', 'command', 'changes', 'api'] },
-  // The example of `consensus`. Shares rules for pragmas (`execute`) and gRPC services (`serve`).
+  // An example application of `consensus`. Reuses pragma rules (`execute`) and gRPC (`serve`).
   resqlite: {
     imports: [
       'base',
@@ -174,8 +172,8 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   // `quorlite/craq`: objects in tables (`api`), or in stores on a host of their own, which applies
   // commands as `consensus` does.
   craq: { imports: ['base', 'chain', 'storage', 'peer', 'replica', 'host', 'consensus', 'api'] },
-  // The shell splits scripts into statements (`sql`). `recover` is for a node that does not run, so
-  // there is no API in between (`catalog`). Its help names all permissions (`access`).
+  // The shell splits scripts into statements (`sql`). `recover` works directly on a stopped node's
+  // files (`catalog`). The help text lists all permissions (`access`).
   cli: {
     imports: [
       'base',
@@ -195,7 +193,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'craq',
     ],
   },
-  // Types for modules with functions (`functions`).
+  // Exports the types for user-defined functions (`functions`).
   'index.ts': { imports: ['base', 'functions', 'api', 'library'] },
 };
 

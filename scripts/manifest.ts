@@ -20,10 +20,10 @@ const command = process.argv[2];
 if (command === 'publish') publish();
 else if (command === 'restore') restore();
 else if (command === 'refuse') refuse();
-else throw new Error(`Cannot ${command ?? 'do nothing'}: say publish, restore or refuse`);
+else throw new Error(`Unknown command "${command ?? ''}": use publish, restore or refuse`);
 
 function publish(): void {
-  // A pack that broke off left it behind; what is in place now may be the published manifest.
+  // An interrupted pack may have left the published manifest in place, so restore first.
   if (existsSync(KEPT)) restore();
   const manifest = JSON.parse(readFileSync(MANIFEST, 'utf8')) as Manifest;
   renameSync(MANIFEST, KEPT);

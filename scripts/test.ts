@@ -1,4 +1,4 @@
-// npm test: the units in two processes, and each integration test in a process of its own.
+// npm test: runs unit tests in two processes, and each integration test in a process of its own.
 //
 //   npm test                          everything
 //   npm test -- src/raft              a folder, or a file
@@ -19,7 +19,7 @@ const FLAGS = {
   integration: ['--test-timeout=300000'],
 } as const;
 
-/** A job must end within this time, so that a hanging test hangs nobody. */
+/** The time limit of a job, so that a hanging test cannot block the run. */
 const JOB_MINUTES_MAX = 10;
 
 interface Outcome {
@@ -27,7 +27,7 @@ interface Outcome {
   readonly counts: Counts;
 }
 
-// Without it every process and every thread strips the types of hundreds of files again.
+// Without this cache, every process and thread strips the types of hundreds of files again.
 process.env['NODE_COMPILE_CACHE'] ??= join(ROOT, 'node_modules/.cache/quorlite-test');
 
 const plan = planTests(process.argv.slice(2), (path) => listFiles(ROOT, path));
@@ -46,7 +46,7 @@ if (counts.tests === 0) {
 console.log(closingLines(counts, performance.now() - startedMs));
 process.exitCode = ok ? 0 : 1;
 
-/** Runs `files` in a child that reports its counts; without counts it did not end well. */
+/** Runs `files` in a child process. A child that exits without reporting counts has failed. */
 async function runFiles({ kind, files }: Job): Promise<Outcome> {
   const name = kind === 'units' ? kind : `tests of ${files.join()}`;
   const reporter = fileURLToPath(new URL('./testing/reporter.ts', import.meta.url));
@@ -68,7 +68,7 @@ async function runFiles({ kind, files }: Job): Promise<Outcome> {
   const code = await exit;
   clearTimeout(limit);
   if (counts === undefined) {
-    console.error(`✖ The ${name} ended before they were over.`);
+    console.error(`✖ The ${name} exited without reporting results.`);
     return { ok: false, counts: { ...NO_COUNTS, tests: 1, failed: 1 } };
   }
   return { ok: code === 0 && counts.failed + counts.cancelled === 0, counts };

@@ -1,7 +1,7 @@
-// npm run tidy: our own rules that no tool has, in about a second.
+// npm run tidy: checks the project rules that no linter covers, in about a second.
 //
 //   npm run tidy               the whole repository
-//   npm run tidy -- src/raft   only what concerns a folder or a file
+//   npm run tidy -- src/raft   only one folder or file
 
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,10 +11,10 @@ import { ROOT } from './root.ts';
 import { checkAll } from './tidy/all.ts';
 import { makeRepository } from './tidy/repository.ts';
 
-/** What is read as text; .ci and other folders have files without an ending. */
+/** Matches text files, including files without an extension, such as those in .ci. */
 const TEXT = /(?:^|\/)[^/.]+$|\.(?:ts|tsx|js|mjs|cjs|json|md|yml|yaml|toml|sh|html|css|npmrc)$/;
 
-/** Larger files are data. */
+/** Larger files are treated as data and are not checked. */
 const TEXT_BYTES_MAX = 1 << 20;
 
 const paths = listFiles(ROOT).filter(

@@ -1,4 +1,4 @@
-/** How a run of node:test ended. */
+/** The test counts of a node:test run. */
 export interface Counts {
   readonly tests: number;
   readonly suites: number;
@@ -9,7 +9,7 @@ export interface Counts {
   readonly todo: number;
 }
 
-/** A run without a test. */
+/** The counts of an empty run. */
 export const NO_COUNTS: Counts = {
   tests: 0,
   suites: 0,
@@ -20,7 +20,7 @@ export const NO_COUNTS: Counts = {
   todo: 0,
 };
 
-/** Adds two runs. */
+/** Adds the counts of two runs. */
 export function addCounts(a: Counts, b: Counts): Counts {
   return {
     tests: a.tests + b.tests,
@@ -33,7 +33,7 @@ export function addCounts(a: Counts, b: Counts): Counts {
   };
 }
 
-/** The closing lines of node:test's `spec` reporter, which people and machines know. */
+/** Formats a summary like that of node:test's `spec` reporter. */
 export function closingLines(counts: Counts, durationMs: number): string {
   return [
     `ℹ tests ${counts.tests}`,

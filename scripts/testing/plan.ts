@@ -1,6 +1,6 @@
 /** What one call of `npm test` runs. */
 export interface Plan {
-  /** Everything beside the source: each list shares one process. */
+  /** The unit test files. Each inner list runs in one process. */
   readonly units: readonly (readonly string[])[];
   /** Files that each get a process of their own: everything under `test/`. */
   readonly integration: readonly string[];

@@ -4,7 +4,7 @@ import type { TestEvent } from 'node:test/reporters';
 
 import report from './reporter.ts';
 
-/** What the reporter prints for events of which only the parts it reads are given. */
+/** Returns the reporter's output for events that have only the fields it reads. */
 async function print(events: readonly object[]): Promise<string> {
   let text = '';
   async function* source(): AsyncGenerator<TestEvent> {

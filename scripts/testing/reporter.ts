@@ -1,16 +1,16 @@
-// A reporter for node:test that is quiet until something is wrong: failures are printed as they
-// happen, what a failing file wrote to its output after it, and the counts go to the parent. A
-// test that was skipped for a reason is named with it: what was not tried is not known.
+// A quiet reporter for node:test. It prints failures as they happen, followed by the output of the
+// failing file, and lists skipped tests with their reasons. It sends the counts to the parent
+// process.
 
 import { relative } from 'node:path';
 import type { EventData } from 'node:test';
 import type { TestEvent } from 'node:test/reporters';
 import { inspect } from 'node:util';
 
-/** With every test over, a process that is still alive after this long is held up by a leak. */
+/** A process that is still alive this long after its last test has leaked a handle. */
 const LEAK_AFTER_MS = 10_000;
 
-/** How much of what one file printed is kept, for the case that it fails. */
+/** How much of a file's output is kept, to be printed if the file fails. */
 const OUTPUT_CHARACTERS_MAX = 20_000;
 
 /** Yields what to print for a run's events; loaded by `--test-reporter`. */
@@ -37,7 +37,7 @@ export default async function* report(events: AsyncIterable<TestEvent>): AsyncGe
         break;
       case 'test:fail':
         yield describeFailure(event.data);
-        // A file that died has no summary to print its output with.
+        // A crashed test file emits no summary event, so print its output now.
         if ('exitCode' in event.data.details.error) {
           yield describeOutput(event.data.file ?? '', outputs);
         }
@@ -60,7 +60,7 @@ export default async function* report(events: AsyncIterable<TestEvent>): AsyncGe
   clearTimeout(leak);
 }
 
-/** Tests of one run may share an id when they come from processes of their own. */
+/** Returns a unique key for a test. Ids alone can repeat across processes. */
 function keyOf(test: { readonly file?: string; readonly testId: number }): string {
   return `${test.file ?? ''}#${test.testId}`;
 }
@@ -73,7 +73,7 @@ function describeSkip({ name, skip, file }: EventData.TestPass): string {
 function describeFailure(failure: EventData.TestFail): string {
   const { error } = failure.details;
   const expected = failure.todo !== undefined && failure.todo !== false;
-  // A suite fails because a test in it did, and that one has been described.
+  // Skip a suite that failed only because of a subtest, which was already reported.
   const echo = 'failureType' in error && error.failureType === 'subtestsFailed';
   if (expected || echo) return '';
   const place = `${shortName(failure.file ?? '')}:${failure.line ?? 1}`;
@@ -91,11 +91,11 @@ function describeOutput(file: string, outputs: ReadonlyMap<string, string>): str
 
 function failOnLeak(): void {
   const held = [...new Set(process.getActiveResourcesInfo())].join(', ');
-  process.stderr.write(`✖ Every test is over, but something keeps the process alive: ${held}\n`);
+  process.stderr.write(`✖ All tests ended, but something keeps the process alive: ${held}\n`);
   process.exit(1);
 }
 
-/** Events name one and the same file sometimes from the root, sometimes from here. */
+/** Normalizes a path, because events use both absolute and relative paths for the same file. */
 function shortName(file: string): string {
   return relative(process.cwd(), file);
 }

@@ -11,7 +11,9 @@ export interface Job {
 /** Tests that wait most of the time: for elections, syncs and timeouts. */
 const WAITING = /^test\/(cluster|library)\//;
 
-/** Busy files that take longest, in that order: started last, each would run alone at the end. */
+/**
+ * The slowest CPU-bound files, longest first. They start early so that none runs alone at the end.
+ */
 const LONGEST: readonly string[] = [
   'test/fault/full-disk.test.ts',
   'test/fault/partition.test.ts',
@@ -26,8 +28,8 @@ const LONGEST: readonly string[] = [
 ];
 
 /**
- * The jobs of a plan in the order of their start. Units and tests that wait share the cores with
- * one job more than there are cores. The rest starts many processes, and gets a core for each job.
+ * Returns the jobs of a plan in start order. Unit tests and mostly idle tests run with one more job
+ * than there are cores. The others start many processes, so they get one core per job.
  */
 export function jobsOf({ units, integration }: Plan): readonly Job[] {
   const longest = LONGEST.filter((file) => integration.includes(file));
@@ -42,7 +44,7 @@ export function jobsOf({ units, integration }: Plan): readonly Job[] {
   ];
 }
 
-/** Starts jobs in order, each as soon as there is room for it. Resolves when all have ended. */
+/** Starts jobs in order, each as soon as the job limit allows. Resolves when all have ended. */
 export async function runJobs(
   jobs: readonly Job[],
   run: (job: Job) => Promise<void>,

@@ -16,7 +16,7 @@ import {
 import { checkSizes } from './sizes.ts';
 import { checkWords } from './words.ts';
 
-/** Every check by the name that an exception uses. */
+/** All checks, by the name used in exception comments. */
 export const CHECKS: Readonly<Record<string, Check>> = {
   bugs: checkBugs,
   changelog: checkChangelog,
@@ -41,9 +41,9 @@ interface Allowed {
 }
 
 /**
- * Runs every check and returns what is wrong, in the order of files and lines.
+ * Runs every check and returns the findings, sorted by file and line.
  *
- * An exception needs a reason, and one that allows nothing is itself a finding.
+ * An exception without a reason, or one that suppresses nothing, is itself a finding.
  */
 export function checkAll(repository: Repository): Finding[] {
   const allowed = repository.sources.flatMap(findAllowed);

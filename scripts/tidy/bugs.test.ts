@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { checkBugs } from './bugs.ts';
 import { makeRepository } from './repository.ts';
 
-/** What is wrong when one test names `cited`, and the page has E1 and L13. */
+/** Returns the findings when a test cites `cited` and the page lists E1 and L13. */
 function findings(cited: string): string[] {
   const repository = makeRepository({
     'docs/known-bugs.md': '| | what |\n| --- | --- |\n| E1 | one |\n| L13 | another |\n',
@@ -13,7 +13,7 @@ function findings(cited: string): string[] {
   return checkBugs(repository).map(({ file, line, message }) => `${file}:${line} ${message}`);
 }
 
-test('checkBugs() is content when tests and the page name the same bugs', () => {
+test('checkBugs() passes when tests and the page name the same bugs', () => {
   assert.deepEqual(findings('L13, E1'), []);
 });
 

@@ -2,12 +2,12 @@ import { type Finding, type Repository, fileAt, isTest, lineAt } from './reposit
 
 const FILE = 'docs/known-bugs.md';
 
-/** A title that begins with numbers of bugs: `E8: `, or `L13, R10: `. */
+/** Matches the bug numbers at the start of a test title: `E8: ` or `L13, R10: `. */
 const CITED = /['"`]((?:[A-Z]\d+, )*[A-Z]\d+): /g;
 
 const ROW = /^\| ([A-Z]\d+) \|/;
 
-/** Holds docs/known-bugs.md against the bugs that titles of tests name. */
+/** Checks that docs/known-bugs.md lists exactly the bugs that test titles cite. */
 export function checkBugs(repository: Repository): Finding[] {
   const rows = (fileAt(repository, FILE)?.lines ?? []).flatMap((text, i) => {
     const bug = ROW.exec(text)?.[1];

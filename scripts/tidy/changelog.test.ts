@@ -31,7 +31,7 @@ const findings = (text: string): string[] =>
     ({ line, message }) => `${line} ${message}`,
   );
 
-test('checkChangelog() is content with the form, and with none at all', () => {
+test('checkChangelog() accepts a well-formed or missing changelog', () => {
   assert.deepEqual(findings(GOOD), []);
   assert.deepEqual(checkChangelog(makeRepository({})), []);
 });

@@ -2,13 +2,13 @@ import { type Finding, type Repository, fileAt } from './repository.ts';
 
 const FILE = 'CHANGELOG.md';
 
-/** A release: its version, and when it came out. */
+/** Matches a release heading: the version and the release date. */
 const RELEASE = /^## \d+\.\d+\.\d+(?: \((?:\d{4}-\d{2}-\d{2}|unreleased)\))?$/;
 
-/** What a release may tell, in this order. */
+/** The sections allowed in a release, in their required order. */
 const SECTIONS: readonly string[] = ['Safety and performance', 'Features', 'Internals'];
 
-/** Holds CHANGELOG.md to its form: releases, and in each the same sections of short items. */
+/** Checks the structure of CHANGELOG.md: releases, their sections, and list items. */
 export function checkChangelog(repository: Repository): Finding[] {
   const findings: Finding[] = [];
   let released = false;

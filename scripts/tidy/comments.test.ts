@@ -18,7 +18,7 @@ const DECLARATIONS = [
 ];
 
 for (const declaration of DECLARATIONS) {
-  test(`checkComments() wants one on ${declaration}`, () => {
+  test(`checkComments() requires a doc comment on ${declaration}`, () => {
     assert.match(findings(`\n${declaration}`).join(), /^2 a is exported without/);
     assert.deepEqual(findings(`/** What. */\n${declaration}`), []);
     assert.deepEqual(
@@ -28,19 +28,19 @@ for (const declaration of DECLARATIONS) {
   });
 }
 
-test('checkComments() takes no other comment for one', () => {
+test('checkComments() does not accept other kinds of comments', () => {
   assert.equal(findings('// What.\nexport const a = 1;').length, 1);
   assert.equal(findings('/* What. */\nexport const a = 1;').length, 1);
   assert.equal(findings('/** What. */\n\nexport const a = 1;').length, 1);
   assert.equal(findings('/** a */\nexport const a = 1;\nexport const b = 1;').length, 1);
 });
 
-test('checkComments() wants one for all overloads', () => {
+test('checkComments() requires only one comment for all overloads', () => {
   const text = '/** What. */\nexport function a(b: 1): 1;\nexport function a(b: 2): 2;';
   assert.deepEqual(findings(text), []);
 });
 
-test('checkComments() leaves re-exports, tests and other folders', () => {
+test('checkComments() ignores re-exports, tests and other folders', () => {
   assert.deepEqual(findings("export { a } from './b.ts';\nexport type { C } from './c.ts';"), []);
   assert.deepEqual(findings('const a = `\nexport const b = 1;\n`;'), []);
   assert.deepEqual(findings('export const a = 1;', 'src/raft/a.suite.ts'), []);

@@ -5,7 +5,7 @@ const EXPORT = new RegExp(
     /(function\*?|class|interface|type|const|let) +([\w$]+)/.source,
 );
 
-/** Wants a doc comment on every export of src/. */
+/** Requires a doc comment on every export of src/. */
 export function checkComments(repository: Repository): Finding[] {
   return repository.sources
     .filter(({ path }) => path.startsWith('src/') && !isTest(path))
@@ -18,16 +18,16 @@ function checkFile(file: SourceFile): Finding[] {
   return file.code.split('\n').flatMap((code, i) => {
     const [, kind, name] = EXPORT.exec(code) ?? [];
     if (kind === undefined || name === undefined) return [];
-    // The first of several overloads speaks for all of them.
+    // Only the first of several overloads needs a doc comment.
     const overload = kind === 'function' && named.has(name);
     named.add(name);
     if (overload || hasDocAbove(comments, i)) return [];
-    const message = `${name} is exported without a /** comment */: say what it promises`;
+    const message = `${name} is exported without a /** comment */: document it`;
     return [{ file: file.path, line: i + 1, message }];
   });
 }
 
-/** Whether the lines right above end with a doc comment; remarks to tools may stand between. */
+/** Whether a doc comment precedes the line. Tool directives may come in between. */
 function hasDocAbove(comments: readonly string[], index: number): boolean {
   let i = index - 1;
   while (comments[i]?.startsWith('//')) i--;

@@ -15,7 +15,7 @@ test('checkDead() finds a suite nobody runs', () => {
   assert.deepEqual(dead({ 'src/raft/a.suite.ts': '' }), ['src/raft/a.suite.ts']);
 });
 
-test('checkDead() leaves what is used: by files, tests, the simulator, as a worker', () => {
+test('checkDead() accepts files used by sources, tests, the simulator or as workers', () => {
   const files = {
     'src/raft/a.ts': '',
     'src/raft/b.ts': '',
@@ -28,7 +28,7 @@ test('checkDead() leaves what is used: by files, tests, the simulator, as a work
   assert.deepEqual(dead(files), []);
 });
 
-test('checkDead() leaves entry points', () => {
+test('checkDead() accepts entry points', () => {
   const manifest = { exports: { '.': './dist/index.js' } };
   const files = { 'package.json': JSON.stringify(manifest), 'src/index.ts': '' };
   assert.deepEqual(dead({ ...files, 'src/cli/main.ts': '' }), []);

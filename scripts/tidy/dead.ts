@@ -1,11 +1,11 @@
 import { exportedSources, readManifest } from './manifest.ts';
 import { type Finding, type Repository, isTest, resolveFrom } from './repository.ts';
 
-/** What `bin/quorlite.js` starts. */
+/** The entry point that `bin/quorlite.js` runs. */
 const PROGRAM = 'src/cli/main.ts';
 
 /**
- * Finds files of src/ that nobody uses.
+ * Finds unused files in src/.
  *
  * A relative path in a string counts as a use, as in `new URL('./worker.ts', import.meta.url)`.
  */
@@ -28,6 +28,6 @@ export function checkDead(repository: Repository): Finding[] {
       line: 1,
       message: isTest(path)
         ? 'no test runs this suite: call it from one, or delete it'
-        : 'nobody imports this file: use it, or delete it',
+        : 'this file is never imported: use it, or delete it',
     }));
 }

@@ -45,7 +45,7 @@ test('findBodies() finds every form of function', () => {
   assert.deepEqual(bodies('function f(a): asserts a is B { 1 }'), ['{ 1 }']);
 });
 
-test('findBodies() takes nothing else for a function', () => {
+test('findBodies() ignores blocks that are not functions', () => {
   assert.deepEqual(bodies('if (a) { 1 } else if (b) { 2 } for (;;) { 3 } while (c) { 4 }'), []);
   assert.deepEqual(bodies('switch (a) { case f(b): { 1 } }'), []);
   assert.deepEqual(bodies('try { 1 } catch (e) { 2 } for await (const a of b) { 3 }'), []);

@@ -1,15 +1,15 @@
 import { type Finding, type Repository, type SourceFile, lineAt } from './repository.ts';
 
-/** Lines of a function, braces included: a function fits a screen. */
+/** The maximum number of lines in a function, including its braces. */
 export const FUNCTION_LINES_MAX = 70;
 
-/** A dispatch may be long; this much may stand around its one `switch`. */
+/** A function that is one `switch` may be longer, with at most this many other lines. */
 const AROUND_SWITCH_LINES_MAX = 15;
 
 /** Words before a parenthesis that make it a statement, not a function. */
 const STATEMENTS = /\b(?:if|for|while|switch|catch|with|await)\s*$/;
 
-/** Holds functions to a screen; a dispatch and a `describe` may be longer. */
+/** Limits the length of functions. A single `switch` or a `describe` block may be longer. */
 export function checkFunctions(repository: Repository): Finding[] {
   return repository.sources.flatMap((file) =>
     findBodies(file.code)
@@ -21,12 +21,12 @@ export function checkFunctions(repository: Repository): Finding[] {
         line: lineAt(file.text, open),
         message:
           `${lines} lines in one function are more than ${FUNCTION_LINES_MAX}: ` +
-          'keep the branches here, move straight pieces out',
+          'move some of it into helper functions',
       })),
   );
 }
 
-/** From one brace to the other. */
+/** The offsets of a function body's opening and closing braces. */
 interface Body {
   readonly open: number;
   readonly close: number;
@@ -53,7 +53,7 @@ export function findBodies(code: string): Body[] {
     .map((open) => ({ open, close: pairs.get(open) ?? code.length }));
 }
 
-/** The closing bracket of each opening one. */
+/** Maps the offset of each opening bracket to that of its closing bracket. */
 function matchBrackets(code: string): Map<number, number> {
   const pairs = new Map<number, number>();
   const open: number[] = [];

@@ -28,7 +28,7 @@ test('checkImports() refuses every other layer', () => {
 
 test('checkImports() refuses imports of what is outside src/', () => {
   for (const target of ['../../sim/disk.ts', '../../test/a.ts', '../../scripts/root.ts']) {
-    assert.match(findings('src/cli/x.ts', `import '${target}';`).join(), /does not import/);
+    assert.match(findings('src/cli/x.ts', `import '${target}';`).join(), /must not import/);
   }
 });
 
@@ -46,12 +46,12 @@ test('checkImports() keeps packages out of the pure layers, but not out of their
   assert.deepEqual(findings('src/storage/x.ts', "import 'node:fs';"), []);
 });
 
-test('checkImports() refuses a folder that is no layer', () => {
-  assert.match(findings('src/utils/x.ts', '').join(), /src\/utils is no layer/);
-  assert.match(findings('src/helpers.ts', '').join(), /src\/helpers.ts is no layer/);
+test('checkImports() refuses a folder that is not a layer', () => {
+  assert.match(findings('src/utils/x.ts', '').join(), /src\/utils is not a layer/);
+  assert.match(findings('src/helpers.ts', '').join(), /src\/helpers.ts is not a layer/);
 });
 
-test('LAYERS names only layers that stand above', () => {
+test('LAYERS names only layers that are listed earlier', () => {
   const names = Object.keys(LAYERS);
   for (const [name, layer] of Object.entries(LAYERS)) {
     const above = names.slice(0, names.indexOf(name));

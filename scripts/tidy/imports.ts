@@ -16,7 +16,7 @@ function checkFile(file: SourceFile): Finding[] {
   const name = layerOf(file.path);
   const layer = LAYERS[name];
   if (layer === undefined) {
-    const message = `src/${name} is no layer: add it to scripts/layers.ts, or move the file`;
+    const message = `src/${name} is not a layer: add it to scripts/layers.ts, or move the file`;
     return [{ file: file.path, line: 1, message }];
   }
   const test = isTest(file.path);
@@ -33,7 +33,7 @@ function checkFile(file: SourceFile): Finding[] {
 
 function judgeOwn(name: string, allowed: readonly string[], target: string): string | undefined {
   if (!target.startsWith('src/')) {
-    return `src/ does not import ${target}: nobody imports what is outside of it`;
+    return `src/ must not import ${target}, which is outside src/`;
   }
   const other = layerOf(target);
   if (allowed.includes(other)) return undefined;
@@ -43,7 +43,7 @@ function judgeOwn(name: string, allowed: readonly string[], target: string): str
   );
 }
 
-/** The folder below src/; a file right there is its own layer, together with its test. */
+/** Returns a file's layer: its folder in src/. A file directly in src/ is its own layer. */
 function layerOf(path: string): string {
   return (path.split('/')[1] ?? '').replace(/\.(?:test|suite)\.ts$/, '.ts');
 }

@@ -1,4 +1,4 @@
-/** A text of TypeScript taken apart; every part keeps the offsets and lines of the original. */
+/** TypeScript source split into code, comments and strings, with the original offsets and lines. */
 export interface Masked {
   /** The text with comments and the insides of strings, templates and regexes blanked. */
   readonly code: string;
@@ -10,14 +10,14 @@ export interface Masked {
 
 type Kind = 'code' | 'comment' | 'literal';
 
-/** Words after which a slash begins a regex, although a name would make it a division. */
+/** Keywords after which a slash starts a regex instead of a division. */
 const BEFORE_REGEX = /\b(?:return|typeof|case|in|of|do|else|void|delete|throw|yield|await)$/;
 
 /**
  * Separates code, comments and literals without a parser.
  *
- * It knows nesting of templates and guesses regexes from the sign before the slash, which is right
- * for formatted code.
+ * It handles nested templates and recognizes regexes by the character before the slash, which is
+ * reliable for formatted code.
  */
 export function mask(text: string): Masked {
   const code = blank(text);

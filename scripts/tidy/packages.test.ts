@@ -11,7 +11,7 @@ const findings = (manifest: object, files: Record<string, string> = {}): string[
   );
 };
 
-test('checkPackages() wants a source for every export, and says it once', () => {
+test('checkPackages() requires a source for every export, and says it once', () => {
   const manifest = {
     exports: {
       '.': { types: './dist/index.d.ts', default: './dist/index.js' },
@@ -22,13 +22,13 @@ test('checkPackages() wants a source for every export, and says it once', () => 
   assert.deepEqual(findings(manifest, { 'src/index.ts': '' }), []);
 });
 
-test('checkPackages() wants every program', () => {
+test('checkPackages() requires every bin file to exist', () => {
   const manifest = { bin: { quorlite: 'bin/quorlite.js' } };
   assert.deepEqual(findings(manifest), ['package.json:3: quorlite: write bin/quorlite.js']);
   assert.deepEqual(findings(manifest, { 'bin/quorlite.js': '' }), []);
 });
 
-test('checkPackages() wants exact versions', () => {
+test('checkPackages() requires exact versions', () => {
   assert.deepEqual(findings({ dependencies: { pino: '10.4.0' } }), []);
   assert.deepEqual(findings({ dependencies: { pino: '1.0.0-rc.1' } }), []);
   for (const kind of ['dependencies', 'devDependencies', 'optionalDependencies']) {
@@ -36,7 +36,7 @@ test('checkPackages() wants exact versions', () => {
   }
 });
 
-test('checkPackages() wants src/ to import only what users get', () => {
+test('checkPackages() rejects imports in src/ that are not dependencies', () => {
   const manifest = { dependencies: { '@a/b': '1.0.0' }, devDependencies: { c: '1.0.0' } };
   const text = "import '@a/b/sub';\nimport 'c';\nimport 'node:fs';\nimport './d.ts';";
   assert.deepEqual(findings(manifest, { 'src/cli/x.ts': text }), [

@@ -1,7 +1,7 @@
 import { exportedSources, readManifest } from './manifest.ts';
 import { type Finding, type Repository, fileAt, isTest } from './repository.ts';
 
-/** Holds package.json to the truth: what it exports exists, what src/ imports it declares. */
+/** Checks that the exports of package.json exist, and that it declares all imports of src/. */
 export function checkPackages(repository: Repository): Finding[] {
   return [
     ...checkEntries(repository),
@@ -79,7 +79,7 @@ function inManifest(repository: Repository, key: string, instruction: string): F
   return { file: 'package.json', line: Math.max(line, 1), message: `${key}: ${instruction}` };
 }
 
-/** `types` and `default` lead to the same source: say it once. */
+/** Removes duplicate findings, which occur when `types` and `default` have the same source. */
 function unique(findings: readonly Finding[]): Finding[] {
   return [...new Map(findings.map((finding) => [finding.message, finding])).values()];
 }

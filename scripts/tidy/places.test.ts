@@ -7,7 +7,7 @@ import { makeRepository } from './repository.ts';
 const count = (text: string, path = 'README.md'): number =>
   checkPlaces(makeRepository({ [path]: text })).length;
 
-// Each with a bar that is taken out, so that this file passes the check it tests.
+// The `|` in each string is removed at run time, so that this file passes the check itself.
 const REFUSED = [
   'see /|work/main/src',
   '/|root/.npmrc',
@@ -27,7 +27,7 @@ for (const text of REFUSED) {
   });
 }
 
-test('checkPlaces() allows what looks alike', () => {
+test('checkPlaces() allows similar but harmless text', () => {
   for (const text of [
     "import '../shared.ts';",
     'https://www.npmjs.com/package/quorlite',

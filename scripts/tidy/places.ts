@@ -1,6 +1,6 @@
 import { type Finding, type Repository } from './repository.ts';
 
-/** Traces of the machine a file was written on; they mean nothing to anyone else. */
+/** Paths and hosts that are specific to the author's machine. */
 const PLACES: readonly { readonly pattern: RegExp; readonly instead: string }[] = [
   {
     pattern: /\/(?:work|root|Users\/\w+|home\/\w+)\/(?=[\w.])/,
@@ -16,7 +16,7 @@ const PLACES: readonly { readonly pattern: RegExp; readonly instead: string }[] 
   },
 ];
 
-/** Refuses what only makes sense on the machine where it was written. */
+/** Reports references to machine-specific paths and hosts. */
 export function checkPlaces(repository: Repository): Finding[] {
   return repository.texts.flatMap((file) =>
     file.lines.flatMap((text, i) =>

@@ -26,7 +26,7 @@ test('makeRepository() finds imports of every form and nothing else', () => {
   ]);
 });
 
-test('makeRepository() takes only TypeScript apart', () => {
+test('makeRepository() analyzes only TypeScript files', () => {
   const repository = makeRepository({ 'README.md': '# x', 'src/a.ts': '' });
   assert.equal(repository.texts.length, 2);
   assert.equal(repository.sources.length, 1);

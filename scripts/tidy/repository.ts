@@ -2,15 +2,15 @@ import { posix } from 'node:path';
 
 import { type Masked, mask } from './mask.ts';
 
-/** One thing that is wrong, at a place, with what to do about it. */
+/** A rule violation: its location, and a message that says how to fix it. */
 export interface Finding {
   readonly file: string;
-  /** Counted from 1. */
+  /** The line number, starting at 1. */
   readonly line: number;
   readonly message: string;
 }
 
-/** Looks at the whole repository and says what is wrong. */
+/** Checks the whole repository and returns the violations. */
 export type Check = (repository: Repository) => readonly Finding[];
 
 /** One text file. */
@@ -27,7 +27,7 @@ export interface SourceFile extends TextFile, Masked {
   readonly imports: readonly { readonly specifier: string; readonly line: number }[];
 }
 
-/** What the checks see: every text file, with the TypeScript taken apart. */
+/** The input of the checks: all text files, and the analyzed TypeScript sources. */
 export interface Repository {
   readonly texts: readonly TextFile[];
   readonly sources: readonly SourceFile[];
@@ -55,12 +55,12 @@ export function lineAt(text: string, offset: number): number {
   return line;
 }
 
-/** Tests, and the suites that several implementations of one port share. */
+/** Whether `path` is a test or a shared test suite. */
 export function isTest(path: string): boolean {
   return /\.(?:test|suite)\.ts$/.test(path);
 }
 
-/** The path a relative module name means, seen from the file that names it. */
+/** Resolves a relative import specifier against the importing file. */
 export function resolveFrom(importer: string, specifier: string): string {
   return posix.join(posix.dirname(importer), specifier);
 }

@@ -1,22 +1,22 @@
 import { type Finding, type Repository, isTest } from './repository.ts';
 
-/** Lines of a file: beyond this a noun is missing. */
+/** The maximum number of lines in a source file. */
 export const FILE_LINES_MAX = 500;
 
-/** Lines of a test or a suite, which may be a long list of cases. */
+/** The maximum number of lines in a test or suite, which may be a long list of cases. */
 export const TEST_LINES_MAX = 900;
 
-/** Columns of a line. The formatter holds this for code; comments and strings are ours. */
+/** The maximum line width. The formatter does not enforce it for comments and strings. */
 export const LINE_COLUMNS_MAX = 100;
 
-/** Holds files and lines to a size that can be read. */
+/** Checks the length of files and the width of lines. */
 export function checkSizes(repository: Repository): Finding[] {
   return repository.sources.flatMap((file) => {
     const findings: Finding[] = [];
     const linesMax = isTest(file.path) ? TEST_LINES_MAX : FILE_LINES_MAX;
     const lines = file.text.endsWith('\n') ? file.lines.length - 1 : file.lines.length;
     if (lines > linesMax) {
-      const message = `${lines} lines are more than ${linesMax}: look for the missing noun`;
+      const message = `${lines} lines are more than ${linesMax}: split the file`;
       findings.push({ file: file.path, line: 1, message });
     }
     file.lines.forEach((line, i) => {

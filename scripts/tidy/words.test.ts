@@ -25,8 +25,8 @@ const REFUSED: readonly (readonly [string, RegExp, string?])[] = [
   ['await timers.setTimeout(50);', /no sleep/, 'test/cluster/a.test.ts'],
   ['await sleep(50);', /no sleep/, 'src/db/a.suite.ts'],
   ['await new Promise((resolve) => setTimeout(resolve, 5));', /no sleep/, 'sim/a.test.ts'],
-  ['// TODO later', /no note/],
-  ['/* FIXME */', /no note/],
+  ['// TODO later', /no to-do/],
+  ['/* FIXME */', /no to-do/],
 ];
 
 for (const [text, expected, path] of REFUSED) {

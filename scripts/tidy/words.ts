@@ -1,12 +1,12 @@
 import { type Finding, type Repository, type SourceFile, isTest, lineAt } from './repository.ts';
 
-/** A pattern nobody writes here, and what to write instead. */
+/** A forbidden pattern, and what to write instead. */
 interface Banned {
   readonly pattern: RegExp;
   readonly instead: string;
-  /** Where to look: in the code, or in what is said about it. */
+  /** Whether to search the code or the comments. */
   readonly part: 'code' | 'comments';
-  /** Only files of this kind; all when missing. */
+  /** Selects the files to check. By default all files are checked. */
   readonly where?: (path: string) => boolean;
 }
 
@@ -46,12 +46,12 @@ const BANNED: readonly Banned[] = [
   },
   {
     pattern: /\b(?:TODO|FIXME|XXX|HACK)\b/g,
-    instead: 'no note to later: do it, or write down the limit and its reason',
+    instead: 'no to-do notes: do it, or write down the limit and its reason',
     part: 'comments',
   },
 ];
 
-/** Refuses words that have a better replacement. */
+/** Reports uses of the forbidden patterns. */
 export function checkWords(repository: Repository): Finding[] {
   return repository.sources.flatMap((file) =>
     BANNED.filter(({ where }) => where?.(file.path) ?? true).flatMap((banned) =>
