@@ -31,7 +31,7 @@ function workOf(asked: Op | Step, transaction: boolean): Work {
 }
 
 /** Whether clients do `op` as a transaction of several requests. */
-export function isConversation(op: Op): boolean {
+export function isMultiRequest(op: Op): boolean {
   if (op.kind !== 'transfer' && op.kind !== 'append') return false;
   return hashText(JSON.stringify(op)) % 100 >= 85;
 }

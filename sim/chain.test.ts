@@ -60,8 +60,8 @@ test('the checker finds stale reads when one clock runs at half speed', () => {
 });
 
 test('the first seeds with a chain violate no invariant', () => {
-  const wishes = { protocol: 'chain', safetyMs: 10_000 } as const;
-  assert.ok(expectHolds(seeds(4, (seed) => drawPlan(seed, wishes))).versionQueries > 0);
+  const overrides = { protocol: 'chain', safetyMs: 10_000 } as const;
+  assert.ok(expectHolds(seeds(4, (seed) => drawPlan(seed, overrides))).versionQueries > 0);
 });
 
 test('a member that restarted while its predecessor waited for it is not kept out', () => {

@@ -23,9 +23,9 @@ import { decodeExecuted, type Executions } from './executions.ts';
 import type { Level } from './history.ts';
 import type { Answered, MachineKind, SimulatedMachine } from './machine-kind.ts';
 import type { Op, OpResult } from './model.ts';
+import type { Participant } from './participant.ts';
 import type { Setup } from './plan.ts';
-import type { Seat } from './seat.ts';
-import { converse } from './transaction-client.ts';
+import { runTransaction } from './transaction-client.ts';
 
 /** An operation to run. */
 export interface Request {
@@ -59,7 +59,7 @@ export interface ClientPort {
 
 /** The dependencies of a client port. */
 interface Parts {
-  readonly seat: Seat;
+  readonly participant: Participant;
   readonly replica: Replica;
   readonly calls: Calls;
   readonly clock: Clock;
@@ -73,8 +73,8 @@ interface Parts {
 
 /** Connects the production read and write paths to a replica. */
 export function makeClientPort(parts: Parts): ClientPort {
-  const { seat, replica, calls, clock, machine, executions, setup, random, kind } = parts;
-  const { id, group } = seat;
+  const { participant, replica, calls, clock, machine, executions, setup, random, kind } = parts;
+  const { id, group } = participant;
   const questions = questionsOver(calls, group.id);
   const reading = makeReading(parts, questions);
   const common = { self: () => id, replica, questions, clock };
@@ -83,7 +83,7 @@ export function makeClientPort(parts: Parts): ClientPort {
     limits: LIMITS,
     random,
     execute: (work, deadline, { key }) => {
-      group.watch.onExecute(seat);
+      group.watch.onExecute(participant);
       const asked = askedOf(work);
       const here = must(executions, () => `${id} is a witness and executes a command`);
       return 'texts' in asked ? here.step(asked, deadline) : here.run(asked, deadline, key);
@@ -125,7 +125,7 @@ export function makeClientPort(parts: Parts): ClientPort {
       const steps = key === null ? kind.transactionOf(op) : null;
       if (steps !== null) {
         group.watch.count('transactionsOverRequests');
-        converse(writes, { steps, op }, time, settleWrite);
+        runTransaction(writes, { steps, op }, time, settleWrite);
       } else {
         writes.write(
           { ...time, work, forward: true, transaction: null, mayStayOpen: false, key },
@@ -146,10 +146,10 @@ interface Said extends Answered {
 
 /** Creates the read path. Each read served from local state is reported to the invariants. */
 function makeReading(parts: Parts, questions: Questions): Reading {
-  const { seat, replica, clock, machine, setup, random } = parts;
-  const { watch } = seat.group;
+  const { participant, replica, clock, machine, setup, random } = parts;
+  const { watch } = participant.group;
   const reading = new Reading({
-    self: () => seat.id,
+    self: () => participant.id,
     limits: LIMITS,
     random,
     replica,
@@ -163,9 +163,9 @@ function makeReading(parts: Parts, questions: Questions): Reading {
         throw new Error('The workload has no transactions that only read');
       },
       query: ({ work }, settle) => {
-        watch.onRead(seat);
+        watch.onRead(participant);
         const { term } = replica.leadership;
-        const here = must(machine, () => `${seat.id} is a witness and answers a read`);
+        const here = must(machine, () => `${participant.id} is a witness and answers a read`);
         here.ask(askedOf(work) as Op, {
           resolve: (answered) => {
             const said: Said = { ...answered, term };
@@ -185,7 +185,8 @@ function makeReading(parts: Parts, questions: Questions): Reading {
     read(request, {
       resolve: (reply) => {
         const { level } = request;
-        if (reply.servedBy === null) watch.onServed(seat, { level, ...decodeSaid(reply.body) });
+        if (reply.servedBy === null)
+          watch.onServed(participant, { level, ...decodeSaid(reply.body) });
         settle.resolve(reply);
       },
       reject: (error) => {

@@ -8,13 +8,13 @@ import { SimulatedGroup } from './group.ts';
 import { kindOf } from './kinds.ts';
 import type { Life } from './life.ts';
 import type { Mutation } from './mutations.ts';
+import { NetworkConditions } from './network-conditions.ts';
 import { Network } from './network.ts';
 import { addressOf, type Ending, SimulatedNode } from './node.ts';
 import type { Setup } from './plan.ts';
 import { Chance } from './random.ts';
 import { Trace } from './trace.ts';
 import { Violation } from './watch.ts';
-import { Weather } from './weather.ts';
 
 /** How long the simulated supervisor waits before restarting a process that exited. */
 const RESTART_MS = 700;
@@ -27,7 +27,7 @@ export class Cluster {
   readonly events: Events = new Events();
   readonly chance: Chance;
   readonly setup: Setup;
-  readonly weather: Weather = new Weather();
+  readonly conditions: NetworkConditions = new NetworkConditions();
   readonly trail: Trace = new Trace();
   readonly coverage: Coverage = noCoverage();
   readonly network: Network;
@@ -45,12 +45,12 @@ export class Cluster {
     const { setup, mutation } = options;
     this.chance = new Chance(options.seed);
     this.setup = setup;
-    this.weather.delayMsMin = setup.delayMsMin;
-    this.weather.delayMsMean = setup.delayMsMean;
+    this.conditions.delayMsMin = setup.delayMsMin;
+    this.conditions.delayMsMean = setup.delayMsMean;
     this.network = new Network({
       events: this.events,
       chance: this.chance,
-      weather: this.weather,
+      conditions: this.conditions,
       observer: {
         onSent: (from, _to, packet) => {
           this.#onSent(from, packet);
@@ -65,8 +65,8 @@ export class Cluster {
     });
     const { events, chance, network, count, trace, trail } = this;
     const kind = kindOf(setup.machine, mutation);
-    const unasked = mutation?.unasked ?? [];
-    const common = { kind, setup, events, trace: trail, count, unasked };
+    const skipped = mutation?.skipped ?? [];
+    const common = { kind, setup, events, trace: trail, count, skipped };
     this.main = new SimulatedGroup({ ...common, id: CLUSTER_GROUP, chain: null });
     const chain =
       setup.chain === undefined ? null : new SimulatedCatalog(this.main.truth, setup.chain);
@@ -104,7 +104,7 @@ export class Cluster {
   }
 
   /** Whether any disk was corrupted by a fault other than a crash. */
-  get isSpoiled(): boolean {
+  get hasCorruptDisk(): boolean {
     return this.coverage.pagesDamaged > 0 || this.nodes.some(({ watched }) => watched.tainted);
   }
 
@@ -157,8 +157,9 @@ export class Cluster {
 
   #onSent(from: Life, packet: Packet): void {
     const group = this.#groupOf(packet);
-    const seat = group.seats[from.node];
-    if (seat !== undefined && seat.life === from) group.watch.onSent(seat, packet);
+    const participant = group.participants[from.node];
+    if (participant !== undefined && participant.life === from)
+      group.watch.onSent(participant, packet);
   }
 
   #onLink(what: 'connected' | 'disconnected' | 'refused', from: Life, to: NodeId): void {

@@ -10,10 +10,12 @@ export function damagePage(cluster: Cluster, node: SimulatedNode): void {
   cluster.trace(node.number, 'bf', hit ?? 'nothing to hit');
   if (hit === null) return;
   cluster.count('pagesDamaged');
-  const seat = node.seats.find(({ group }) => hit.includes(`/databases/${group.id}/`));
-  if (seat === undefined) return;
-  seat.watched.marred = true;
-  seat.machine?.forgetPages();
+  const participant = node.participants.find(({ group }) =>
+    hit.includes(`/databases/${group.id}/`),
+  );
+  if (participant === undefined) return;
+  participant.watched.hasCorruptPage = true;
+  participant.machine?.forgetPages();
 }
 
 /** Runs a cluster verification through `node`, and checks the result against the known state. */

@@ -18,8 +18,8 @@ function bench(seed: number): Bench {
   const events = new Events();
   const chance = new Chance(seed);
   const timing = chance.stream(STREAM.diskTime, 0);
-  const fate = chance.stream(STREAM.diskCrash, 0);
-  const machine = new MachineDisk({ events, timing, fate });
+  const faultRandom = chance.stream(STREAM.diskCrash, 0);
+  const machine = new MachineDisk({ events, timing, faultRandom });
   machine.addDirectory('/data', 0);
   return { events, machine, life: new Life(events, 0, 0) };
 }

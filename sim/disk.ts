@@ -66,7 +66,7 @@ export class MachineDisk {
   /** Called once, when the next sync starts, with the time at which it will complete. */
   onSync: ((completesAt: number) => void) | null = null;
   readonly timing: Draw;
-  readonly #fate: Draw;
+  readonly #faultRandom: Draw;
   #names = new Map<string, Inode>();
   readonly #durableNames = new Map<string, Inode>();
   /**
@@ -88,11 +88,11 @@ export class MachineDisk {
     /** The random source for the duration of operations. */
     readonly timing: Draw;
     /** The random source for data loss in crashes and for fault locations. */
-    readonly fate: Draw;
+    readonly faultRandom: Draw;
   }) {
     this.events = options.events;
     this.timing = options.timing;
-    this.#fate = options.fate;
+    this.#faultRandom = options.faultRandom;
   }
 
   /** The disk as one process sees it. */
@@ -232,7 +232,7 @@ export class MachineDisk {
     this.settle(at);
     for (const inode of this.#names.values()) inode.undoAfter(at);
     this.#undoNames(at);
-    const style = this.#fate.pick(['none', 'all', 'prefix', 'random', 'random'] as const);
+    const style = this.#faultRandom.pick(['none', 'all', 'prefix', 'random', 'random'] as const);
     let dirtyFiles = 0;
     for (const inode of new Set([...this.#names.values(), ...this.#durableNames.values()])) {
       if (!inode.isDirty) {
@@ -240,11 +240,11 @@ export class MachineDisk {
         continue;
       }
       dirtyFiles++;
-      inode.tear(style, this.#fate);
+      inode.tear(style, this.#faultRandom);
     }
     this.#syncing.clear();
     const keep =
-      style === 'all' ? this.#changes.length : this.#fate.below(this.#changes.length + 1);
+      style === 'all' ? this.#changes.length : this.#faultRandom.below(this.#changes.length + 1);
     for (const change of this.#changes.slice(0, style === 'none' ? 0 : keep))
       this.#keepName(change);
     this.#changes = [];
@@ -263,23 +263,23 @@ export class MachineDisk {
         .findLastIndex((byte) => byte !== 0) ?? -1) + 1;
     // Prefer the newest file: its data matters most and has no other copy on this disk.
     const full = candidates.filter((path) => usedOf(path) > FULL_BYTES);
-    const newest = this.#fate.percent(60) ? full.at(-1) : undefined;
-    const path = newest ?? this.#fate.pick(candidates);
+    const newest = this.#faultRandom.percent(60) ? full.at(-1) : undefined;
+    const path = newest ?? this.#faultRandom.pick(candidates);
     const inode = this.#names.get(path);
     const used = usedOf(path);
     if (inode === undefined || used === 0) return null;
     if (how === 'bit-flip') {
       // Aim near the start of the sector, where a frame is. The rest may be zero padding.
-      const sector = this.#fate.below(Math.ceil(used / SECTOR_BYTES));
-      const position = sector * SECTOR_BYTES + this.#fate.below(160);
-      inode.flip(position, 1 << this.#fate.below(8));
+      const sector = this.#faultRandom.below(Math.ceil(used / SECTOR_BYTES));
+      const position = sector * SECTOR_BYTES + this.#faultRandom.below(160);
+      inode.flip(position, 1 << this.#faultRandom.below(8));
       return `${path} at ${position}`;
     }
     // Skip the end of the file, where a lost write cannot be detected.
     const sectors = Math.floor(used / SECTOR_BYTES) - TAIL_SECTORS;
     if (sectors <= 0) return null;
-    const sector = this.#fate.below(sectors);
-    if (how === 'misdirected') inode.copySector(sector, this.#fate.below(sectors));
+    const sector = this.#faultRandom.below(sectors);
+    if (how === 'misdirected') inode.copySector(sector, this.#faultRandom.below(sectors));
     inode.loseSector(sector);
     return `${path} sector ${sector}`;
   }

@@ -8,8 +8,8 @@ import { leaseExclusion } from './invariants/lease-exclusion.ts';
 import { Comparisons } from './invariants/verify-is-true.ts';
 import type { MachineKind } from './machine-kind.ts';
 import { Oracle } from './oracle.ts';
+import type { Participant } from './participant.ts';
 import type { Setup } from './plan.ts';
-import type { Seat } from './seat.ts';
 import type { Trace } from './trace.ts';
 import { Truth } from './truth.ts';
 import type { WatchedNode } from './watch.ts';
@@ -29,7 +29,7 @@ export class SimulatedGroup {
   /** If set, nodes that start from now on never unload the group. */
   staysAwake = false;
   /** Each node's state for this group, indexed by node number. */
-  seats: readonly Seat[] = [];
+  participants: readonly Participant[] = [];
 
   readonly #nodes: WatchedNode[] = [];
 
@@ -42,9 +42,9 @@ export class SimulatedGroup {
     readonly trace: Trace;
     readonly count: (counter: Counter) => void;
     /** The ids of the invariants to skip. */
-    readonly unasked: readonly string[];
+    readonly skipped: readonly string[];
   }) {
-    const { id, kind, setup, events, trace, count, unasked } = options;
+    const { id, kind, setup, events, trace, count, skipped } = options;
     const { truth } = this;
     this.id = id;
     this.chain = options.chain;
@@ -62,7 +62,7 @@ export class SimulatedGroup {
         electionTimeoutMs: setup.electionTimeoutMs,
         now: () => events.now,
       },
-      invariants: invariants.filter((invariant) => !unasked.includes(invariant.id)),
+      invariants: invariants.filter((invariant) => !skipped.includes(invariant.id)),
       oracle: new Oracle(truth, setup.keys),
       trace,
       events,
@@ -71,18 +71,18 @@ export class SimulatedGroup {
   }
 
   /** Adds the next node to the group. */
-  add(seat: Seat): void {
-    this.seats = [...this.seats, seat];
-    this.#nodes.push(seat.watched);
+  add(participant: Participant): void {
+    this.participants = [...this.participants, participant];
+    this.#nodes.push(participant.watched);
   }
 
   /** Returns the running leader with the highest term, or null if there is none. */
-  leader(): Seat | null {
-    let leader: Seat | null = null;
-    for (const seat of this.seats) {
-      const { core } = seat.watched;
-      if (core?.role !== 'leader' || seat.life === null) continue;
-      if (leader === null || core.term > (leader.watched.core?.term ?? 0)) leader = seat;
+  leader(): Participant | null {
+    let leader: Participant | null = null;
+    for (const participant of this.participants) {
+      const { core } = participant.watched;
+      if (core?.role !== 'leader' || participant.life === null) continue;
+      if (leader === null || core.term > (leader.watched.core?.term ?? 0)) leader = participant;
     }
     return leader;
   }

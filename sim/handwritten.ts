@@ -1,7 +1,7 @@
 import type { Fault, Plan, Setup } from './plan.ts';
 
 /** The default setup: three healthy nodes under steady load. Tests override what they need. */
-const CALM: Setup = {
+const DEFAULT_SETUP: Setup = {
   nodes: 3,
   spares: 0,
   groups: 1,
@@ -35,7 +35,7 @@ export function planOf(
   setup: Partial<Setup>,
   faults: readonly Fault[] | ((at: number) => readonly Fault[]),
 ): Plan {
-  const whole = { ...CALM, ...setup };
+  const whole = { ...DEFAULT_SETUP, ...setup };
   const drawn = typeof faults === 'function' ? every(whole.safetyMs, faults) : faults;
   return { seed, setup: whole, faults: drawn.toSorted((left, right) => left.at - right.at) };
 }

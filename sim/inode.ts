@@ -35,7 +35,7 @@ export class Inode {
   #syncs: PendingSync[] = [];
   #early: EarlyWrite[] = [];
   /** The durable contents are corrupted, but the page cache still hides it. */
-  #lied = false;
+  #isCorrupt = false;
 
   get size(): number {
     return this.#size;
@@ -177,20 +177,20 @@ export class Inode {
 
   /** Drops the page cache at a reboot, which exposes any corruption on disk. */
   reload(): void {
-    if (!this.#lied) return;
-    this.#lied = false;
+    if (!this.#isCorrupt) return;
+    this.#isCorrupt = false;
     this.#cached = this.#durable.slice(0, this.#size);
   }
 
   /** Simulates a lost write by zeroing the sector on disk. */
   loseSector(sector: number): void {
-    this.#lied = true;
+    this.#isCorrupt = true;
     this.#durable.fill(0, sector * SECTOR_BYTES, (sector + 1) * SECTOR_BYTES);
   }
 
   /** Simulates a misdirected write by copying one sector over another on disk. */
   copySector(from: number, to: number): void {
-    this.#lied = true;
+    this.#isCorrupt = true;
     const start = from * SECTOR_BYTES;
     this.#durable.copyWithin(to * SECTOR_BYTES, start, start + SECTOR_BYTES);
   }

@@ -6,7 +6,7 @@ import { messageOf } from '../src/base/errors.ts';
 import { proveMutations } from './mutation-proof.ts';
 import { MUTATIONS } from './mutations.ts';
 import { parseOptions, type SimOptions, USAGE } from './options.ts';
-import { drawPlan, type Plan, type Wishes } from './plan.ts';
+import { drawPlan, type Plan, type SetupOverrides } from './plan.ts';
 import { describeFailure, lineOf } from './print.ts';
 import { type Report, run, type RunOptions } from './run.ts';
 import { shrink } from './shrink.ts';
@@ -101,7 +101,7 @@ function flagsOf({ mutation, machine }: SimOptions): string {
   return machine === 'model' ? bug : `${bug} --machine ${machine}`;
 }
 
-function wishesOf({ nodes, machine, protocol }: SimOptions): Wishes {
+function wishesOf({ nodes, machine, protocol }: SimOptions): SetupOverrides {
   return { machine, protocol, ...(nodes === null ? {} : { nodes }) };
 }
 

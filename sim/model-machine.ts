@@ -8,7 +8,7 @@ import { QuorliteError } from '../src/base/errors.ts';
 import type { Settle } from '../src/base/settle.ts';
 import type { Entry, Index } from '../src/raft/entry.ts';
 import type { Finished, SnapshotOutcome } from '../src/replica/machine.ts';
-import { isConversation, type Step } from './asked.ts';
+import { isMultiRequest, type Step } from './asked.ts';
 import { type Changes, VersionedCells } from './cells.ts';
 import {
   type Answered,
@@ -51,7 +51,7 @@ export function modelKind(broken: MachineRule | null): MachineKind {
       done(null, new ModelMachine(around, broken));
     },
     serialOf: () => null,
-    transactionOf: (op) => (isConversation(op) ? emptySteps() : null),
+    transactionOf: (op) => (isMultiRequest(op) ? emptySteps() : null),
     resultOf: (bytes) => JSON.parse(decodeText(bytes)) as OpResult,
     baseOf: (data) => decodeModelEntry(data).on,
     digestOf: modelDigestOf,

@@ -26,10 +26,10 @@ export function findMutation(mutation: Mutation, seedsMax: number = mutation.see
     const faults = [...plan.faults, ...(mutation.faults ?? [])]
       .filter(({ at }) => at < setup.safetyMs)
       .toSorted((l, r) => l.at - r.at);
-    const bent = { ...plan, setup, faults };
-    const { failure } = run(bent, { mutation });
+    const mutated = { ...plan, setup, faults };
+    const { failure } = run(mutated, { mutation });
     if (failure === null) continue;
-    const healthy = run(bent).failure;
+    const healthy = run(mutated).failure;
     assert(healthy === null, () => `Also fails without ${mutation.name}: ${healthy?.message}`);
     return { name: mutation.name, found: seed, by: failure.invariant };
   }

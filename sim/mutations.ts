@@ -26,7 +26,7 @@ import type { Fault, Setup } from './plan.ts';
 import type { Found } from './watch.ts';
 
 /** The node that a mutation is applied to. */
-export interface Bent {
+export interface MutatedNode {
   readonly number: number;
   readonly id: NodeId;
 }
@@ -47,19 +47,19 @@ export interface Mutation {
   /** Patches the page versions. Requires a setup with the SQLite state machine. */
   pages?(versions: PageVersions): void;
   /** Invariants to skip, to show that the others also detect the bug. */
-  readonly unasked?: readonly string[];
+  readonly skipped?: readonly string[];
   /** Patches the machine's disk, once per run. */
-  machineDisk?(disk: MachineDisk, bent: Bent): void;
-  disk?(disk: Disk, bent: Bent): Disk;
+  machineDisk?(disk: MachineDisk, mutated: MutatedNode): void;
+  disk?(disk: Disk, mutated: MutatedNode): Disk;
   /** Alters the recovered state for the core, after the invariants have seen the original. */
-  restored?(found: Found | null, bent: Bent): Found | null;
-  journal?(journal: NodeJournal, bent: Bent): NodeJournal;
-  machine?(machine: Machine, bent: Bent): Machine;
-  core?(raft: Raft, bent: Bent): void;
-  replica?(replica: Replica, bent: Bent): void;
+  restored?(found: Found | null, mutated: MutatedNode): Found | null;
+  journal?(journal: NodeJournal, mutated: MutatedNode): NodeJournal;
+  machine?(machine: Machine, mutated: MutatedNode): Machine;
+  core?(raft: Raft, mutated: MutatedNode): void;
+  replica?(replica: Replica, mutated: MutatedNode): void;
   /** Like `replica`, for the second group. */
-  second?(replica: Replica, bent: Bent): void;
-  host?(host: NodeHost, bent: Bent): void;
+  second?(replica: Replica, mutated: MutatedNode): void;
+  host?(host: NodeHost, mutated: MutatedNode): void;
 }
 
 /** All mutations. */

@@ -40,9 +40,9 @@ export class Nemesis {
 
   /** Clears all network, disk and clock faults, and restarts stopped processes. */
   heal(): void {
-    const { weather, nodes, events, setup } = this.#cluster;
+    const { conditions, nodes, events, setup } = this.#cluster;
     this.#healed = true;
-    weather.clear();
+    conditions.clear();
     for (const node of nodes) {
       Object.assign(node.disk.condition, {
         slowFactor: 1,
@@ -82,14 +82,14 @@ export class Nemesis {
         return;
       case 'clock-rate':
       case 'calendar':
-        this.#bendTime(fault);
+        this.#skewClock(fault);
         return;
       case 'disk-slow':
       case 'disk-hang':
       case 'disk-full':
       case 'disk-error':
       case 'disk-lies':
-        this.#spoilDisk(fault);
+        this.#injectDiskFault(fault);
         return;
       case 'transfer':
       case 'add':
@@ -116,13 +116,13 @@ export class Nemesis {
   }
 
   #cut(cuts: readonly (readonly [number, number])[], forMs: number): void {
-    const { weather, network } = this.#cluster;
+    const { conditions, network } = this.#cluster;
     for (const [from, to] of cuts) {
-      weather.cut(from, to);
+      conditions.cut(from, to);
       network.onCut(from, to);
     }
     this.#later(forMs, () => {
-      for (const [from, to] of cuts) weather.heal(from, to);
+      for (const [from, to] of cuts) conditions.heal(from, to);
     });
   }
 
@@ -144,27 +144,27 @@ export class Nemesis {
       { kind: 'loss' | 'duplicate' | 'reorder' | 'slow-link' | 'clog' | 'reset' }
     >,
   ): void {
-    const { weather, network, events } = this.#cluster;
+    const { conditions, network, events } = this.#cluster;
     switch (fault.kind) {
       case 'loss':
-        weather.lossPercent = fault.percent;
-        this.#later(fault.forMs, () => (weather.lossPercent = 0));
+        conditions.lossPercent = fault.percent;
+        this.#later(fault.forMs, () => (conditions.lossPercent = 0));
         return;
       case 'duplicate':
-        weather.duplicatePercent = fault.percent;
-        this.#later(fault.forMs, () => (weather.duplicatePercent = 0));
+        conditions.duplicatePercent = fault.percent;
+        this.#later(fault.forMs, () => (conditions.duplicatePercent = 0));
         return;
       case 'reorder':
-        weather.reorderPercent = fault.percent;
-        weather.reorderMsMax = fault.maxMs;
-        this.#later(fault.forMs, () => (weather.reorderPercent = 0));
+        conditions.reorderPercent = fault.percent;
+        conditions.reorderMsMax = fault.maxMs;
+        this.#later(fault.forMs, () => (conditions.reorderPercent = 0));
         return;
       case 'slow-link':
-        weather.slow(fault.from, fault.to, fault.extraMs);
-        this.#later(fault.forMs, () => weather.slow(fault.from, fault.to, -fault.extraMs));
+        conditions.slow(fault.from, fault.to, fault.extraMs);
+        this.#later(fault.forMs, () => conditions.slow(fault.from, fault.to, -fault.extraMs));
         return;
       case 'clog':
-        weather.clog(fault.from, fault.to, events.now + fault.forMs);
+        conditions.clog(fault.from, fault.to, events.now + fault.forMs);
         return;
       case 'reset':
         network.reset(fault.a, fault.b);
@@ -223,7 +223,7 @@ export class Nemesis {
     }
   }
 
-  #bendTime(fault: Extract<Fault, { kind: 'clock-rate' | 'calendar' }>): void {
+  #skewClock(fault: Extract<Fault, { kind: 'clock-rate' | 'calendar' }>): void {
     const { events } = this.#cluster;
     const node = this.#find(fault.node);
     if (node === null) return;
@@ -237,7 +237,7 @@ export class Nemesis {
     });
   }
 
-  #spoilDisk(
+  #injectDiskFault(
     fault: Extract<
       Fault,
       { kind: 'disk-slow' | 'disk-hang' | 'disk-full' | 'disk-error' | 'disk-lies' }
@@ -327,7 +327,7 @@ export class Nemesis {
     const other = this.#find(fault.other);
     const config = leader?.watched.core?.config;
     if (leader === null || node === null || other === null || config === undefined) return;
-    if (config.voters.length < VOTERS_MIN || this.#cluster.isSpoiled) return;
+    if (config.voters.length < VOTERS_MIN || this.#cluster.hasCorruptDisk) return;
     const steps: ConfigStep[] = [];
     if (config.learners.includes(other.id)) steps.push({ kind: 'promote', id: other.id });
     else if (
@@ -383,7 +383,7 @@ export class Nemesis {
   #mayRemove(node: SimulatedNode): boolean {
     const config = this.#cluster.leader()?.watched.core?.config;
     if (config === undefined || !config.voters.includes(node.id)) return false;
-    return config.voters.length > (this.#cluster.isSpoiled ? VOTERS_MIN + 1 : VOTERS_MIN);
+    return config.voters.length > (this.#cluster.hasCorruptDisk ? VOTERS_MIN + 1 : VOTERS_MIN);
   }
 
   /** Whether disk corruption must be skipped: the group is too small, changing, or leaderless. */

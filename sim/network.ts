@@ -1,15 +1,15 @@
 /**
  * The simulated network. Processes have TCP-like connections with two ordered channels each. Links
- * lose, duplicate, delay, reorder or block packets according to `Weather`. Raft messages may be
- * duplicated and reordered; calls are never duplicated.
+ * lose, duplicate, delay, reorder or block packets according to `NetworkConditions`. Raft messages
+ * may be duplicated and reordered; calls are never duplicated.
  */
 import type { Address, NodeId } from '../src/base/ids.ts';
 import { channelOf } from '../src/peer/codec.ts';
 import type { Hello, Packet, Transport, TransportEvents } from '../src/peer/transport.ts';
 import type { Events } from './events.ts';
 import type { Life } from './life.ts';
+import type { NetworkConditions } from './network-conditions.ts';
 import { type Chance, type Draw, STREAM, toBelow, toExponential } from './random.ts';
-import type { Weather } from './weather.ts';
 import { isOfCore, throughCodec } from './wire.ts';
 
 /** A connection is closed after this long without traffic (as in `peer/limits.ts`). */
@@ -55,7 +55,7 @@ interface Connection {
 /** The network that connects all simulated machines. */
 export class Network {
   readonly events: Events;
-  readonly weather: Weather;
+  readonly conditions: NetworkConditions;
   readonly observer: NetworkObserver;
   readonly #chance: Chance;
   readonly #listening = new Map<Address, SimulatedTransport>();
@@ -64,12 +64,12 @@ export class Network {
   constructor(options: {
     readonly events: Events;
     readonly chance: Chance;
-    readonly weather: Weather;
+    readonly conditions: NetworkConditions;
     readonly observer: NetworkObserver;
   }) {
     this.events = options.events;
     this.#chance = options.chance;
-    this.weather = options.weather;
+    this.conditions = options.conditions;
     this.observer = options.observer;
   }
 
@@ -122,7 +122,7 @@ export class Network {
   onCut(a: number, b: number): void {
     const at = this.events.now + SILENCE_MS;
     this.events.at(at, null, () => {
-      if (this.weather.isCut(a, b) || this.weather.isCut(b, a)) this.reset(a, b);
+      if (this.conditions.isCut(a, b) || this.conditions.isCut(b, a)) this.reset(a, b);
     });
   }
 }
@@ -226,7 +226,7 @@ export class SimulatedTransport implements Transport {
       const other = this.#otherEnd(connection);
       this.#ownEnd(connection).open = false;
       const { life } = other.transport;
-      const cut = this.#network.weather.isCut(this.life.node, life.node);
+      const cut = this.#network.conditions.isCut(this.life.node, life.node);
       const after = silently || cut ? SILENCE_MS : 0.2 + this.#draw.exponential(0.5);
       this.#network.events.at(this.#network.events.now + after, life, () => {
         other.transport.onEnded(connection);
@@ -282,25 +282,25 @@ export class SimulatedTransport implements Transport {
   }
 
   #ship(connection: Connection, to: NodeId, packet: Packet): void {
-    const { weather } = this.#network;
+    const { conditions } = this.#network;
     const end = this.#otherEnd(connection);
     const receiver = end.transport;
     const from = this.life.node;
     const roll = this.#network.nextRoll(from, receiver.life.node);
     const departs = this.life.time;
     const mayRepeat = isOfCore(packet);
-    const isLost = weather.lossPercent > 0 && toBelow(roll(0), 100) < weather.lossPercent;
+    const isLost = conditions.lossPercent > 0 && toBelow(roll(0), 100) < conditions.lossPercent;
     if (isLost && mayRepeat) return;
     const delay =
       // A lost packet is retransmitted, as in TCP, so it only arrives late.
       (isLost ? RETRANSMISSION_MS : 0) +
-      weather.delayMsMin +
-      toExponential(roll(1), weather.delayMsMean) +
-      weather.extraMs(from, receiver.life.node);
-    let arrives = Math.max(departs + delay, weather.clogUntil(from, receiver.life.node));
+      conditions.delayMsMin +
+      toExponential(roll(1), conditions.delayMsMean) +
+      conditions.extraMs(from, receiver.life.node);
+    let arrives = Math.max(departs + delay, conditions.clogUntil(from, receiver.life.node));
     const channel = channelOf(packet);
-    if (mayRepeat && toBelow(roll(2), 100) < weather.reorderPercent) {
-      arrives += toBelow(roll(3), weather.reorderMsMax * 16) / 16;
+    if (mayRepeat && toBelow(roll(2), 100) < conditions.reorderPercent) {
+      arrives += toBelow(roll(3), conditions.reorderMsMax * 16) / 16;
     } else {
       arrives = Math.max(arrives, end.lastArrival[channel]);
       end.lastArrival[channel] = arrives;
@@ -308,8 +308,8 @@ export class SimulatedTransport implements Transport {
     const received =
       roll(4) % CODEC_ONE_IN === 0 ? throughCodec(packet, this.#hello.id, to) : packet;
     this.#deliver(end, { packet: received, departs, arrives });
-    if (mayRepeat && toBelow(roll(5), 100) < weather.duplicatePercent) {
-      const again = arrives + toBelow(roll(6), weather.reorderMsMax * 16) / 16;
+    if (mayRepeat && toBelow(roll(5), 100) < conditions.duplicatePercent) {
+      const again = arrives + toBelow(roll(6), conditions.reorderMsMax * 16) / 16;
       this.#deliver(end, { packet: received, departs, arrives: again });
     }
   }
@@ -319,11 +319,11 @@ export class SimulatedTransport implements Transport {
     parcel: { readonly packet: Packet; readonly departs: number; readonly arrives: number },
   ): void {
     const { transport } = end;
-    const { events, weather, observer } = this.#network;
+    const { events, conditions, observer } = this.#network;
     const from = this.#hello.id;
     events.at(parcel.arrives, transport.life, () => {
       if (!end.open || this.life.diedAt < parcel.departs) return;
-      if (weather.isCut(this.life.node, transport.life.node)) {
+      if (conditions.isCut(this.life.node, transport.life.node)) {
         // Retransmit until the connection closes. Only consensus messages may be dropped.
         const arrives = events.now + RETRANSMISSION_MS;
         if (!isOfCore(parcel.packet)) this.#deliver(end, { ...parcel, arrives });
@@ -347,11 +347,11 @@ export class SimulatedTransport implements Transport {
 
   #dial(address: Address, wish: { attempt: number }): void {
     const other = this.#network.at(address);
-    const { weather, events } = this.#network;
+    const { conditions, events } = this.#network;
     const here = this.life.node;
     const there = other?.life.node ?? -1;
     if (other !== null && this.#isConnectedTo(other)) return;
-    if (other === null || weather.isCut(here, there) || weather.isCut(there, here)) {
+    if (other === null || conditions.isCut(here, there) || conditions.isCut(there, here)) {
       wish.attempt++;
       this.#dialLater(address, Math.min(BACKOFF_MS_MAX, BACKOFF_MS_MIN * 2 ** wish.attempt));
       return;

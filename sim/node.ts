@@ -13,10 +13,10 @@ import { Life } from './life.ts';
 import type { MachineKind, SimulatedMachine } from './machine-kind.ts';
 import type { Mutation } from './mutations.ts';
 import type { Network } from './network.ts';
+import { Participant } from './participant.ts';
 import type { Setup } from './plan.ts';
 import { NodeProcess } from './process.ts';
 import { type Chance, STREAM } from './random.ts';
-import { Seat } from './seat.ts';
 import type { WatchedNode } from './watch.ts';
 
 /** What all nodes of a run share. */
@@ -49,7 +49,7 @@ export class SimulatedNode {
   readonly disk: MachineDisk;
   readonly clock: MachineClock;
   /** The node's state for each group. */
-  readonly seats: readonly Seat[];
+  readonly participants: readonly Participant[];
   readonly role: Role;
   /** The addresses to join, and the number of nodes needed to bootstrap the cluster. */
   readonly join: readonly Address[];
@@ -62,7 +62,7 @@ export class SimulatedNode {
   onUp: () => void = () => {};
   onEnding: (ending: Ending) => void = () => {};
   readonly #around: Surroundings;
-  readonly #main: Seat;
+  readonly #main: Participant;
   #life: Life | null = null;
   #process: NodeProcess | null = null;
   #isUp = false;
@@ -91,12 +91,12 @@ export class SimulatedNode {
     this.disk = new MachineDisk({
       events,
       timing: chance.stream(STREAM.diskTime, number),
-      fate: chance.stream(STREAM.diskCrash, number),
+      faultRandom: chance.stream(STREAM.diskCrash, number),
     });
     this.disk.condition.syncMs = setup.syncMs;
-    this.seats = groups.map((group) => new Seat(this, group));
-    for (const seat of this.seats) seat.group.add(seat);
-    this.#main = this.seats[0] as Seat;
+    this.participants = groups.map((group) => new Participant(this, group));
+    for (const participant of this.participants) participant.group.add(participant);
+    this.#main = this.participants[0] as Participant;
   }
 
   get life(): Life | null {
@@ -132,7 +132,7 @@ export class SimulatedNode {
 
   /** Marks the disk as corrupted, which exempts it from durability checks. */
   taint(): void {
-    for (const { watched } of this.seats) watched.tainted = true;
+    for (const { watched } of this.participants) watched.tainted = true;
   }
 
   /** Starts the process; `onUp` or `onEnding` follows, unless it is killed before. */
@@ -140,7 +140,7 @@ export class SimulatedNode {
     const life = new Life(this.#around.events, this.number, this.number * 4096 + this.#lives++);
     this.#life = life;
     this.#isUp = false;
-    for (const seat of this.seats) seat.begin(life);
+    for (const participant of this.participants) participant.begin(life);
     const events = {
       onUp: (): void => {
         this.#isUp = true;
@@ -169,7 +169,7 @@ export class SimulatedNode {
       this.#life = null;
       this.#process = null;
     }
-    for (const seat of this.seats) seat.end();
+    for (const participant of this.participants) participant.end();
     if (how === 'process') this.disk.onProcessEnd(events.now);
     else {
       const { style, dirtyFiles } = this.disk.onPowerLoss(events.now);
@@ -181,7 +181,7 @@ export class SimulatedNode {
   wipe(): void {
     this.wiped = true;
     this.disk.wipe();
-    for (const seat of this.seats) seat.wipe();
+    for (const participant of this.participants) participant.wipe();
   }
 
   #onEnding(life: Life, error: Error): void {

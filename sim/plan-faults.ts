@@ -188,7 +188,7 @@ const KINDS: readonly Kind[] = [
   {
     percent: 20,
     everyMs: 6000,
-    draw: (draw, at, setup) => drawLie(draw, at, setup),
+    draw: (draw, at, setup) => drawCorruption(draw, at, setup),
   },
   {
     percent: 35,
@@ -217,7 +217,7 @@ const KINDS: readonly Kind[] = [
     draw: (draw, at, setup) =>
       setup.nodes < 3
         ? null
-        : { kind: 'wipe', at, node: lyingNode(setup), downMs: draw.between(10, 1000) },
+        : { kind: 'wipe', at, node: faultyNode(setup), downMs: draw.between(10, 1000) },
   },
   {
     percent: 25,
@@ -240,7 +240,7 @@ const KINDS: readonly Kind[] = [
   {
     percent: 30,
     everyMs: 6000,
-    draw: (draw, at, setup) => drawBetrayal(draw, at, setup),
+    draw: (draw, at, setup) => drawLostWrites(draw, at, setup),
   },
   {
     percent: 30,
@@ -287,22 +287,22 @@ export function drawFaults(chance: Chance, setup: Setup): Fault[] {
 }
 
 /** The only node whose disk may be corrupted or wiped, so that a majority keeps its data. */
-function lyingNode(setup: Setup): number {
+function faultyNode(setup: Setup): number {
   return setup.nodes - 1;
 }
 
-function drawLie(draw: Draw, at: number, setup: Setup): Fault | null {
+function drawCorruption(draw: Draw, at: number, setup: Setup): Fault | null {
   // A group of one or two has no majority without the node whose disk is corrupted.
   if (setup.nodes < 3) return null;
   const how = draw.pick(['bit-flip', 'lost', 'misdirected'] as const);
-  return { kind: 'disk-lies', at, node: lyingNode(setup), how };
+  return { kind: 'disk-lies', at, node: faultyNode(setup), how };
 }
 
 /** Corrupts a database page, sometimes on the leader and sometimes just before a restart. */
 function drawDamage(draw: Draw, at: number, setup: Setup): readonly Fault[] | null {
   // A single node has no peer to recover from.
   if (setup.nodes < 2) return null;
-  const node = lyingNode(setup);
+  const node = faultyNode(setup);
   const restart: Fault = {
     kind: 'crash',
     at: at + 400 + draw.pick([1, 150, 250, 400, 700]),
@@ -324,20 +324,20 @@ function drawDamage(draw: Draw, at: number, setup: Setup): readonly Fault[] | nu
  * The worst case for disk corruption: one follower is isolated, the other acknowledges entries and
  * then loses them, and only these two are left to elect a leader.
  */
-function drawBetrayal(draw: Draw, at: number, setup: Setup): readonly Fault[] | null {
+function drawLostWrites(draw: Draw, at: number, setup: Setup): readonly Fault[] | null {
   if (setup.nodes !== 3) return null;
-  const liar = lyingNode(setup);
+  const faulty = faultyNode(setup);
   const both = 'both' as const;
   const how = draw.pick(['lost', 'bit-flip', 'bit-flip'] as const);
-  const lie: readonly Fault[] = draw.percent(30)
-    ? [{ kind: 'wipe', at: at + 1400, node: liar, downMs: 20 }]
+  const corruption: readonly Fault[] = draw.percent(30)
+    ? [{ kind: 'wipe', at: at + 1400, node: faulty, downMs: 20 }]
     : [
-        { kind: 'disk-lies', at: at + 1390, node: liar, how },
-        { kind: 'disk-lies', at: at + 1391, node: liar, how: 'bit-flip' },
+        { kind: 'disk-lies', at: at + 1390, node: faulty, how },
+        { kind: 'disk-lies', at: at + 1391, node: faulty, how: 'bit-flip' },
         {
           kind: 'crash',
           at: at + 1400,
-          node: liar,
+          node: faulty,
           how: 'machine',
           downMs: 20,
           midSync: false,
@@ -346,7 +346,7 @@ function drawBetrayal(draw: Draw, at: number, setup: Setup): readonly Fault[] | 
   return [
     { kind: 'transfer', at, to: 0 },
     { kind: 'isolate', at: at + 500, node: 1, way: both, forMs: 930 },
-    ...lie,
+    ...corruption,
     { kind: 'isolate', at: at + 1410, node: 0, way: both, forMs: 6000 },
   ];
 }

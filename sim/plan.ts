@@ -160,18 +160,18 @@ export interface Plan {
 }
 
 /** Setup fields fixed by the caller. All others are chosen randomly. */
-export type Wishes = Partial<Pick<Setup, 'nodes' | 'machine' | 'safetyMs' | 'leases'>> & {
+export type SetupOverrides = Partial<Pick<Setup, 'nodes' | 'machine' | 'safetyMs' | 'leases'>> & {
   readonly protocol?: Protocol;
 };
 
 /** Generates the plan for a seed. */
-export function drawPlan(seed: number, wishes: Wishes = {}): Plan {
+export function drawPlan(seed: number, overrides: SetupOverrides = {}): Plan {
   const chance = new Chance(seed);
-  const setup = drawSetup(chance.stream(STREAM.setup, 0), wishes);
+  const setup = drawSetup(chance.stream(STREAM.setup, 0), overrides);
   return { seed, setup, faults: drawFaults(chance, setup) };
 }
 
-function drawSetup(draw: Draw, { protocol, ...wishes }: Wishes): Setup {
+function drawSetup(draw: Draw, { protocol, ...overrides }: SetupOverrides): Setup {
   const electionTimeoutMs = draw.pick([300, 500, 1000]);
   const drawn: Setup = {
     nodes: draw.pick([1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 7]),
@@ -206,7 +206,7 @@ function drawSetup(draw: Draw, { protocol, ...wishes }: Wishes): Setup {
   const chain = { length: draw.pick([0, 0, 2, 3]), minimum: draw.pick([0, 0, 1]) };
   const setup: Setup = {
     ...drawn,
-    ...wishes,
+    ...overrides,
     ...(protocol === 'chain' ? { groups: 2, chain } : {}),
   };
   if (setup.machine === 'model') return setup;

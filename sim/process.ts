@@ -20,8 +20,8 @@ import { Executions } from './executions.ts';
 import { chainStateOf, stateOf } from './inside.ts';
 import type { Life } from './life.ts';
 import type { SimulatedNode, Surroundings } from './node.ts';
+import type { Participant } from './participant.ts';
 import { type Draw, STREAM } from './random.ts';
-import type { Seat } from './seat.ts';
 import { watchJournal, watchMachine } from './watched-ports.ts';
 
 const DATA = '/data';
@@ -75,7 +75,7 @@ export class NodeProcess {
     const mounted = node.disk.mount(life);
     this.#disk = mutation?.disk?.(mounted, node) ?? mounted;
     this.#storage = this.#openStorage();
-    for (const seat of node.seats) this.#recall(seat);
+    for (const participant of node.participants) this.#recall(participant);
     const transport = network.attach(life, this.#hello());
     this.calls = new Calls({ transport, clock: this.clock, random: this.#random });
     const snapshots = SnapshotStore.open({
@@ -115,13 +115,13 @@ export class NodeProcess {
   }
 
   /** Checks a group's recovered state against the writes that were reported as durable. */
-  #recall(seat: Seat): void {
+  #recall(participant: Participant): void {
     const { count, trace } = this.#around;
-    const { group, watched } = seat;
+    const { group, watched } = participant;
     const found = this.#storage.restored(group.id);
     if (found !== null && found.recovering !== null) {
       count('recoveringStarts');
-      trace(seat.number, 're', found.recovering);
+      trace(participant.number, 're', found.recovering);
     }
     group.watch.onRestart(watched, { found, pending: [...watched.pending] });
     // Data that was only in the page cache becomes durable when recovery completes.
@@ -137,8 +137,8 @@ export class NodeProcess {
     const { setup, chance, kind, events, mutation } = this.#around;
     const { life, clock } = this;
     const node = this.#node;
-    const seat = node.seats.find((one) => one.group.id === group);
-    if (seat === undefined) return;
+    const participant = node.participants.find((one) => one.group.id === group);
+    if (participant === undefined) return;
     let directory: string;
     try {
       directory = this.#storage.directory.databasePath(group);
@@ -160,13 +160,14 @@ export class NodeProcess {
         done(QuorliteError.from(error, 'disk'), null);
         return;
       }
-      seat.machine = machine;
-      seat.watched.applied = machine.applied;
-      const executions = new Executions({ truth: seat.group.truth, kind, machine });
+      participant.machine = machine;
+      participant.watched.applied = machine.applied;
+      const executions = new Executions({ truth: participant.group.truth, kind, machine });
       this.#executions.set(group, executions);
-      const isBent = setup.chain === undefined ? group === CLUSTER_GROUP : group !== CLUSTER_GROUP;
-      const bent = isBent ? mutation?.machine?.(machine, node) : undefined;
-      done(null, watchMachine(seat, bent ?? machine, executions));
+      const isMutated =
+        setup.chain === undefined ? group === CLUSTER_GROUP : group !== CLUSTER_GROUP;
+      const mutated = isMutated ? mutation?.machine?.(machine, node) : undefined;
+      done(null, watchMachine(participant, mutated ?? machine, executions));
     });
   }
 
@@ -178,10 +179,10 @@ export class NodeProcess {
     const node = this.#node;
     const { join, expect, address } = node;
     const { directory, journal } = this.#storage;
-    const [main] = node.seats;
-    const watched = watchJournal(node.seats, journal);
+    const [main] = node.participants;
+    const watched = watchJournal(node.participants, journal);
     const found = this.#storage.restored(CLUSTER_GROUP);
-    const bent = mutation?.restored === undefined ? found : mutation.restored(found, node);
+    const mutated = mutation?.restored === undefined ? found : mutation.restored(found, node);
     return new NodeHost(
       {
         ...setup,
@@ -201,7 +202,7 @@ export class NodeProcess {
         logger: must(main, () => 'No group').group.watch.logger(node.number),
         calls: this.calls,
         journal: mutation?.journal?.(watched, node) ?? watched,
-        restored: (group) => (group === CLUSTER_GROUP ? bent : this.#storage.restored(group)),
+        restored: (group) => (group === CLUSTER_GROUP ? mutated : this.#storage.restored(group)),
         openMachine: (group, done) => {
           this.#openMachine(group, done);
         },
@@ -223,7 +224,8 @@ export class NodeProcess {
           mutation?.core?.(replica.raft, node);
           mutation?.replica?.(replica, node);
           must(this.#host, () => 'There is no node').whenConfigured(() => {
-            for (const seat of node.seats) if (seat !== main) this.#enter(seat, replica);
+            for (const participant of node.participants)
+              if (participant !== main) this.#enter(participant, replica);
           });
         },
         onAwake: ({ id, replica }) => {
@@ -232,7 +234,7 @@ export class NodeProcess {
         },
         onAsleep: (group) => {
           this.#around.count('groupsAsleep');
-          node.seats.find((seat) => seat.group.id === group)?.sleep();
+          node.participants.find((participant) => participant.group.id === group)?.sleep();
           this.#awake.delete(group);
         },
       },
@@ -240,18 +242,18 @@ export class NodeProcess {
   }
 
   /** Joins an additional group, which has the same founders as the cluster. */
-  #enter(seat: Seat, cluster: Replica): void {
+  #enter(participant: Participant, cluster: Replica): void {
     const { groups, chains, founders } = must(this.#host, () => 'There is no node');
-    const group = seat.group.id;
-    const { chain } = seat.group;
+    const group = participant.group.id;
+    const { chain } = participant.group;
     chain?.attach(chains, cluster, this.clock);
     const isChain = chain !== null;
     const usage = groups.add({ group, founders: isChain ? [] : founders, staysAwake: isChain });
-    seat.stayAwake = () => {
+    participant.stayAwake = () => {
       usage.begin();
       groups.wake(group);
     };
-    if (seat.group.staysAwake) seat.stayAwake();
+    if (participant.group.staysAwake) participant.stayAwake();
     const whenAwake = (use: (port: ClientPort) => void): void => {
       const port = this.#awake.get(group);
       if (port !== undefined) {
@@ -263,7 +265,7 @@ export class NodeProcess {
       });
       groups.wake(group);
     };
-    seat.client = {
+    participant.client = {
       ask: (request, done) => {
         usage.begin();
         whenAwake((port) => {
@@ -284,12 +286,12 @@ export class NodeProcess {
   /** Attaches the invariant checks and a client port once the node is a member of a group. */
   #takePart(id: GroupId, replica: Replica): void {
     const { setup } = this.#around;
-    const seat = this.#node.seats.find((one) => one.group.id === id);
+    const participant = this.#node.participants.find((one) => one.group.id === id);
     const executions = this.#executions.get(id) ?? null;
-    if (seat === undefined || (executions === null && !seat.isWitness)) return;
-    const { group, machine } = seat;
-    seat.replica = replica;
-    this.#lookForLosses(seat, replica);
+    if (participant === undefined || (executions === null && !participant.isWitness)) return;
+    const { group, machine } = participant;
+    participant.replica = replica;
+    this.#lookForLosses(participant, replica);
     // Set these limits directly: in production they are fixed at several megabytes.
     const { appendBytesMax, uncommittedBytesMax } = setup;
     const { core } = replica;
@@ -299,13 +301,13 @@ export class NodeProcess {
     const drain = replica.drain.bind(replica);
     replica.drain = () => {
       drain();
-      group.watch.onDrained(seat);
+      group.watch.onDrained(participant);
     };
     const { calls, clock, life } = this;
     const { chance, kind } = this.#around;
     const random = chance.stream(STREAM.transactionNames, life.serial);
     const port = makeClientPort({
-      seat,
+      participant,
       replica,
       machine,
       executions,
@@ -316,14 +318,14 @@ export class NodeProcess {
       kind,
     });
     this.#awake.set(id, port);
-    seat.client ??= port;
+    participant.client ??= port;
     for (const go of this.#waiting.splice(0)) go();
   }
 
   /** Detects that the node discarded its log because the database header was corrupted. */
-  #lookForLosses({ watched, group }: Seat, { core }: Replica): void {
+  #lookForLosses({ watched, group }: Participant, { core }: Replica): void {
     const mark = this.#storage.restored(group.id)?.mark?.index ?? 0;
-    if (!watched.marred || mark === 0 || core.first > 1) return;
+    if (!watched.hasCorruptPage || mark === 0 || core.first > 1) return;
     watched.tainted = true;
     group.watch.when(this.life, () => {
       watched.handed.clear();

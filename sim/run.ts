@@ -130,14 +130,14 @@ class Run {
     // Keep all groups loaded: waking one can change its leader and fail the stability check.
     for (const group of groups) {
       group.staysAwake = true;
-      for (const seat of group.seats) seat.stayAwake?.();
+      for (const participant of group.participants) participant.stayAwake?.();
     }
     const end = events.now + setup.livenessMs;
     // Keep the clients running: a healthy cluster must serve them without a leader change.
     this.#until(events.now + setup.livenessMs / 4);
     const before = groups.map(leadershipOf);
     this.#until(events.now + setup.livenessMs / 4);
-    if (!this.#cluster.isSpoiled) {
+    if (!this.#cluster.hasCorruptDisk) {
       groups.forEach((group, at) => {
         requireStability(group, before[at] ?? null);
       });
@@ -160,9 +160,9 @@ class Run {
     if (this.#unavailable) return;
     // Use the leader's member list, because a removed node may not know of its removal.
     const members = group.leader()?.watched.core?.config.members ?? [];
-    for (const seat of group.seats) {
-      const isMember = members.some(({ id }) => id === seat.id);
-      if (!seat.node.retired && isMember) group.watch.requireRight(seat);
+    for (const participant of group.participants) {
+      const isMember = members.some(({ id }) => id === participant.id);
+      if (!participant.node.retired && isMember) group.watch.requireRight(participant);
     }
   }
 

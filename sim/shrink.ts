@@ -73,7 +73,7 @@ class Shrinker {
 
   #simplify(): void {
     const { setup } = this.#plan;
-    const wishes: Partial<Setup>[] = [
+    const overrides: Partial<Setup>[] = [
       { clients: 1 },
       { clients: 2 },
       { keys: 1 },
@@ -85,7 +85,7 @@ class Shrinker {
       { syncMs: 0.1 },
       { thinkMs: 400 },
     ];
-    for (const wish of wishes) {
+    for (const wish of overrides) {
       this.#accept({ ...this.#plan, setup: { ...this.#plan.setup, ...wish } });
     }
   }

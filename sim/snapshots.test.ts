@@ -7,7 +7,7 @@ import { planOf } from './handwritten.ts';
 import type { Fault } from './plan.ts';
 
 /** Compacts every few entries, so that a node needs a snapshot after even a short outage. */
-const GREEDY = { compactBytes: 250, trailingBytes: 0, thinkMs: 40, keys: 2 } as const;
+const EAGER_COMPACTION = { compactBytes: 250, trailingBytes: 0, thinkMs: 40, keys: 2 } as const;
 
 const crash = (at: number, node: number | 'leader', how: 'process' | 'machine'): Fault => ({
   kind: 'crash',
@@ -20,7 +20,7 @@ const crash = (at: number, node: number | 'leader', how: 'process' | 'machine'):
 
 test('S1: a snapshot every few entries, and failover after failover, lose nothing', () => {
   const plans = seeds(2, (seed) =>
-    planOf(seed, GREEDY, (at) => [
+    planOf(seed, EAGER_COMPACTION, (at) => [
       { kind: 'isolate', at, node: (at / 1000) % 3, way: 'both', forMs: 700 },
       crash(at + 351, 'leader', at % 2000 === 0 ? 'machine' : 'process'),
     ]),
@@ -34,7 +34,7 @@ test('S1: a snapshot every few entries, and failover after failover, lose nothin
 
 test('S3: a snapshot that arrives while entries are being applied replaces them whole', () => {
   const plans = seeds(2, (seed) =>
-    planOf(seed, { ...GREEDY, machineMs: 15, thinkMs: 20 }, (at) => [
+    planOf(seed, { ...EAGER_COMPACTION, machineMs: 15, thinkMs: 20 }, (at) => [
       // The node returns with many entries to apply, then falls behind the compacted log.
       { kind: 'isolate', at, node: (at / 1000) % 3, way: 'receive-only', forMs: 300 },
       { kind: 'isolate', at: at + 320, node: (at / 1000) % 3, way: 'both', forMs: 400 },
@@ -48,7 +48,7 @@ test('S3: a snapshot that arrives while entries are being applied replaces them 
 
 test('S6: a snapshot taken while another is being sent does not mix with it', () => {
   const plans = seeds(2, (seed) =>
-    planOf(seed, { ...GREEDY, nodes: 5, snapshotPieceBytes: 64, thinkMs: 20 }, (at) => [
+    planOf(seed, { ...EAGER_COMPACTION, nodes: 5, snapshotPieceBytes: 64, thinkMs: 20 }, (at) => [
       { kind: 'isolate', at, node: (at / 1000) % 5, way: 'both', forMs: 500 },
       { kind: 'isolate', at, node: (at / 1000 + 2) % 5, way: 'both', forMs: 510 },
       ...[0, 1, 2, 8].map((after): Fault => ({
@@ -78,7 +78,7 @@ test('S7: applied index and data go back together when the power fails', () => {
 });
 
 test('S8: a slow link and a log that is compacted while a snapshot is sent still converge', () => {
-  const slow = { ...GREEDY, clients: 5, thinkMs: 20, snapshotPieceBytes: 300 };
+  const slow = { ...EAGER_COMPACTION, clients: 5, thinkMs: 20, snapshotPieceBytes: 300 };
   const plans = seeds(2, (seed) =>
     planOf(seed, { ...slow, safetyMs: 8000 }, [
       { kind: 'transfer', at: 1500, to: 0 },

@@ -20,7 +20,7 @@ import { SharedSqlite } from '../src/machine/shared-sqlite.ts';
 import { MainFile } from '../src/pages/main-file.ts';
 import type { PageVersions } from '../src/pages/versions.ts';
 import type { Index } from '../src/raft/entry.ts';
-import { isConversation, type Step } from './asked.ts';
+import { isMultiRequest, type Step } from './asked.ts';
 import {
   type Answered,
   DamagedError,
@@ -54,18 +54,18 @@ const ENTRY_BYTES = 10;
 /** Caches the digests of entries, because all simulated nodes share the same arrays. */
 const digests = new WeakMap<Uint8Array, string>();
 
-/** Creates the SQLite state machine kind. `bend` can inject a bug into its page versions. */
-export function sqliteKind(bend: (versions: PageVersions) => void): MachineKind {
+/** Creates the SQLite state machine kind. `patch` can inject a bug into its page versions. */
+export function sqliteKind(patch: (versions: PageVersions) => void): MachineKind {
   return {
     open: (around, done) => {
       const { disk, clock, directory: path } = around;
       MainFile.open({ disk, clock, path }, ({ error, result }) => {
-        if (error === null) done(null, new SimulatedSqlite(around, result, bend));
+        if (error === null) done(null, new SimulatedSqlite(around, result, patch));
         else done(error, null);
       });
     },
     serialOf: serialOfSql,
-    transactionOf: (op) => (isConversation(op) ? stepsOf(op) : null),
+    transactionOf: (op) => (isMultiRequest(op) ? stepsOf(op) : null),
     resultOf: resultOfSql,
     baseOf: (data) => {
       const entry = decodeEntry(data);
@@ -87,7 +87,11 @@ class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
   /** The version seen by the last read through the production read path. */
   #seen = 0;
 
-  constructor(around: MachineSurroundings, main: MainFile, bend: (versions: PageVersions) => void) {
+  constructor(
+    around: MachineSurroundings,
+    main: MainFile,
+    patch: (versions: PageVersions) => void,
+  ) {
     const { clock, draw, life } = around;
     const directory = temporaryDirectory();
     const random = (into: Uint8Array): void => {
@@ -116,7 +120,7 @@ class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
       writeTimeoutMs: 10_000,
       limits: () => LIMITS,
       makeLongWork: (versions) => {
-        bend(versions);
+        patch(versions);
         work.versions = versions;
         return work;
       },

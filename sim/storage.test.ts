@@ -8,20 +8,20 @@ import type { Fault, Plan } from './plan.ts';
 import { run } from './run.ts';
 
 /** The only node whose disk may be corrupted. */
-const LIAR = 2;
+const FAULTY_NODE = 2;
 
-function lie(at: number, how: 'bit-flip' | 'lost' | 'misdirected'): readonly Fault[] {
+function corruption(at: number, how: 'bit-flip' | 'lost' | 'misdirected'): readonly Fault[] {
   return [
-    { kind: 'disk-lies', at, node: LIAR, how },
-    { kind: 'crash', at: at + 10, node: LIAR, how: 'machine', downMs: 50, midSync: false },
+    { kind: 'disk-lies', at, node: FAULTY_NODE, how },
+    { kind: 'crash', at: at + 10, node: FAULTY_NODE, how: 'machine', downMs: 50, midSync: false },
   ];
 }
 
 test('L9: lost and misdirected writes are detected and repaired from other nodes', () => {
   const plans = seeds(4, (seed) =>
     planOf(seed, { segmentBytes: 65_536, safetyMs: 6000 }, [
-      ...lie(3000, seed % 2 === 0 ? 'lost' : 'misdirected'),
-      ...lie(4500, seed % 2 === 0 ? 'misdirected' : 'lost'),
+      ...corruption(3000, seed % 2 === 0 ? 'lost' : 'misdirected'),
+      ...corruption(4500, seed % 2 === 0 ? 'misdirected' : 'lost'),
     ]),
   );
   const { damagedTails, recoveringStarts, recoveringExits, refusedStarts } = expectHolds(plans);
@@ -34,20 +34,20 @@ test('L9: lost and misdirected writes are detected and repaired from other nodes
  * The worst case for disk corruption: one follower is isolated, the other acknowledges entries and
  * then loses them, and only these two are left to elect a leader.
  */
-function betrayal(seed: number): Plan {
+function lostWrites(seed: number): Plan {
   const faults: readonly Fault[] = [2000, 10_000, 18_000].flatMap((at): Fault[] => [
     { kind: 'transfer', at, to: 0 },
     { kind: 'isolate', at: at + 500, node: 1, way: 'both', forMs: 930 },
-    { kind: 'disk-lies', at: at + 1390, node: LIAR, how: 'bit-flip' },
-    { kind: 'disk-lies', at: at + 1391, node: LIAR, how: 'lost' },
-    { kind: 'crash', at: at + 1400, node: LIAR, how: 'machine', downMs: 20, midSync: false },
+    { kind: 'disk-lies', at: at + 1390, node: FAULTY_NODE, how: 'bit-flip' },
+    { kind: 'disk-lies', at: at + 1391, node: FAULTY_NODE, how: 'lost' },
+    { kind: 'crash', at: at + 1400, node: FAULTY_NODE, how: 'machine', downMs: 20, midSync: false },
     { kind: 'isolate', at: at + 1410, node: 0, way: 'both', forMs: 6000 },
   ]);
   return planOf(seed, { safetyMs: 26_000, thinkMs: 100 }, faults);
 }
 
 test('L12: a node that lost acknowledged entries must not vote', () => {
-  const plans = seeds(12, betrayal);
+  const plans = seeds(12, lostWrites);
   const { recoveringStarts } = expectHolds(plans.slice(0, 6));
   assert.ok(recoveringStarts > 0);
   const { failure } = expectFinds('ignore-recovering', plans);
@@ -73,7 +73,7 @@ test('L13: a cluster-wide power loss under load loses no acknowledged write', ()
 });
 
 test('L14: a node that lost everything is refused, and comes back once it was removed', () => {
-  const wiped: Fault = { kind: 'wipe', at: 3000, node: LIAR, downMs: 100 };
+  const wiped: Fault = { kind: 'wipe', at: 3000, node: FAULTY_NODE, downMs: 100 };
   const plan = (faults: readonly Fault[]): Plan => planOf(7, { nodes: 5, safetyMs: 9000 }, faults);
   // A wiped node is rejected under its old id, so that it cannot vote twice.
   const refused = run(plan([wiped]));
@@ -82,12 +82,16 @@ test('L14: a node that lost everything is refused, and comes back once it was re
   assert.equal(refused.coverage.learnersPromoted, 0);
   // The documented way: remove it, and add it again with its empty data directory.
   const { refusedIdentities, removals, learnersPromoted } = expectHolds([
-    plan([wiped, { kind: 'remove', at: 4500, node: LIAR }, { kind: 'add', at: 6000, node: LIAR }]),
+    plan([
+      wiped,
+      { kind: 'remove', at: 4500, node: FAULTY_NODE },
+      { kind: 'add', at: 6000, node: FAULTY_NODE },
+    ]),
   ]);
   assert.equal(refusedIdentities, 1);
   assert.equal(removals, 1);
   assert.ok(learnersPromoted > 0, 'it is no voter again');
-  expectFinds('admit-anyone', seeds(12, betrayalByWipe));
+  expectFinds('admit-anyone', seeds(12, lostWritesByWipe));
 });
 
 test('L14: a node that was removed while it was cut off is told so when it comes back', () => {
@@ -103,13 +107,13 @@ test('L14: a node that was removed while it was cut off is told so when it comes
   assert.equal(refusedIdentities, 1);
 });
 
-/** Like `betrayal`, but the disk is wiped instead of corrupted. */
-function betrayalByWipe(seed: number): Plan {
-  const plan = betrayal(seed);
+/** Like `lostWrites`, but the disk is wiped instead of corrupted. */
+function lostWritesByWipe(seed: number): Plan {
+  const plan = lostWrites(seed);
   const faults = plan.faults.flatMap((fault): Fault[] => {
     if (fault.kind === 'disk-lies') return [];
     if (fault.kind !== 'crash') return [fault];
-    return [{ kind: 'wipe', at: fault.at, node: LIAR, downMs: 20 }];
+    return [{ kind: 'wipe', at: fault.at, node: FAULTY_NODE, downMs: 20 }];
   });
   return { ...plan, faults };
 }

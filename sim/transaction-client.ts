@@ -7,7 +7,7 @@ import type { Steps } from './machine-kind.ts';
 import type { Op } from './model.ts';
 
 /** Sends the requests in `steps`, which implement `op`. `settle` receives the last response. */
-export function converse(
+export function runTransaction(
   writes: Writes,
   { steps, op }: { readonly steps: Steps; readonly op: Op },
   time: Pick<OutgoingWrite, 'deadline' | 'leaderDeadline'>,

@@ -37,7 +37,7 @@ export interface CoreView {
 }
 
 /** The status fields of a core that are cheap to read. */
-export type CoreGlance = Pick<CoreView, 'role' | 'term' | 'commit' | 'config'>;
+export type CoreSummary = Pick<CoreView, 'role' | 'term' | 'commit' | 'config'>;
 
 /** One node as the invariants see it; outlives its processes. */
 export interface WatchedNode {
@@ -57,7 +57,7 @@ export interface WatchedNode {
   /** The disk was corrupted or wiped, so acknowledged writes may be lost. */
   tainted: boolean;
   /** A database page was corrupted. The node may not have detected it yet. */
-  marred: boolean;
+  hasCorruptPage: boolean;
   /** The node has detected corruption, and its state has not been replaced yet. */
   damaged: boolean;
   /** How often the node's state was replaced by a snapshot. */
@@ -88,7 +88,7 @@ export interface Found {
 export interface Invariant {
   readonly id: string;
   /** A core hands a write to its journal. `node.handed` does not have it yet. */
-  onWrite?(world: World, node: WatchedNode, handing: Handing): void;
+  onWrite?(world: World, node: WatchedNode, journalWrite: JournalWrite): void;
   /** The journal reported a write as durable. `node.durable` already includes it. */
   onDurable?(world: World, node: WatchedNode, write: Write): void;
   /** The core's status changed. `before` is null right after a process start. */
@@ -101,7 +101,7 @@ export interface Invariant {
   /** The node receives a Raft message. */
   onReceive?(world: World, node: WatchedNode, message: Message): void;
   /** A node that was the leader finished a processing turn. */
-  onTurn?(world: World, node: WatchedNode, core: CoreGlance): void;
+  onTurn?(world: World, node: WatchedNode, core: CoreSummary): void;
   /** A process reopened its data directory. `pending` writes had not been reported as durable. */
   onRestart?(world: World, node: WatchedNode, start: Restart): void;
   /** A command is about to be executed. */
@@ -129,9 +129,9 @@ export interface ServedRead {
 }
 
 /** A write being passed to the journal, with the current status of the core. */
-export interface Handing {
+export interface JournalWrite {
   readonly write: Write;
-  readonly core: CoreGlance | null;
+  readonly core: CoreSummary | null;
 }
 
 /** The status of a core before and after a step. */

@@ -2,10 +2,13 @@ import { must } from '../src/base/assert.ts';
 import type { NodeJournal } from '../src/host/node-ports.ts';
 import type { Machine } from '../src/replica/machine.ts';
 import type { Executions, Place } from './executions.ts';
-import type { Seat } from './seat.ts';
+import type { Participant } from './participant.ts';
 
 /** Wraps a journal to report each write, and its becoming durable, to the invariants. */
-export function watchJournal(seats: readonly Seat[], journal: NodeJournal): NodeJournal {
+export function watchJournal(
+  participants: readonly Participant[],
+  journal: NodeJournal,
+): NodeJournal {
   return {
     damaged: (group, reason, done) => {
       journal.damaged(group, reason, done);
@@ -17,16 +20,16 @@ export function watchJournal(seats: readonly Seat[], journal: NodeJournal): Node
       journal.forget(group, done);
     },
     append: (group, write, done) => {
-      const seat = seats.find((one) => one.group.id === group);
-      if (seat === undefined) {
+      const participant = participants.find((one) => one.group.id === group);
+      if (participant === undefined) {
         // This group has no clients and is not observed.
         journal.append(group, write, done);
         return;
       }
-      const { watch } = seat.group;
-      watch.onWrite(seat, write);
+      const { watch } = participant.group;
+      watch.onWrite(participant, write);
       journal.append(group, write, () => {
-        watch.onDurable(seat, write);
+        watch.onDurable(participant, write);
         done();
       });
     },
@@ -37,8 +40,12 @@ export function watchJournal(seats: readonly Seat[], journal: NodeJournal): Node
 }
 
 /** Wraps a state machine to report applied entries and their operations to the checkers. */
-export function watchMachine(seat: Seat, machine: Machine, executions: Executions): Machine {
-  const { watch } = seat.group;
+export function watchMachine(
+  participant: Participant,
+  machine: Machine,
+  executions: Executions,
+): Machine {
+  const { watch } = participant.group;
   return {
     get applied() {
       return machine.applied;
@@ -60,20 +67,20 @@ export function watchMachine(seat: Seat, machine: Machine, executions: Execution
     },
     set onDamaged(report: () => void) {
       machine.onDamaged = () => {
-        watch.onDamaged(seat);
+        watch.onDamaged(participant);
         report();
       };
     },
     seal: () => machine.seal(),
     added: (index, data) => {
-      const together = executions.added(index, seat.replica?.core.currentTerm ?? 0);
+      const together = executions.added(index, participant.replica?.core.currentTerm ?? 0);
       if (together > 1) watch.count('commandsTogether');
       machine.added(index, data);
     },
     finish: (done) => {
       watch.count('longCommands');
       machine.finish((outcome) => {
-        done(executions.finished(outcome, () => lastOf(seat)));
+        done(executions.finished(outcome, () => lastOf(participant)));
       });
     },
     follow: () => {
@@ -83,7 +90,7 @@ export function watchMachine(seat: Seat, machine: Machine, executions: Execution
     apply: (entries, through) => {
       const before = machine.digest;
       const isWhole = machine.apply(entries, through);
-      if (isWhole) watch.onApply(seat, { entries, through, before, digest: machine.digest });
+      if (isWhole) watch.onApply(participant, { entries, through, before, digest: machine.digest });
       return isWhole;
     },
     persist: (done) => {
@@ -97,7 +104,7 @@ export function watchMachine(seat: Seat, machine: Machine, executions: Execution
     },
     restore: (path, done) => {
       machine.restore(path, (applied) => {
-        watch.onReplaced(seat, applied);
+        watch.onReplaced(participant, applied);
         done(applied);
       });
     },
@@ -105,7 +112,7 @@ export function watchMachine(seat: Seat, machine: Machine, executions: Execution
   };
 }
 
-function lastOf({ replica }: Seat): Place {
+function lastOf({ replica }: Participant): Place {
   const { core: raft } = must(replica, () => 'A machine works without a replica');
   return { index: raft.last, term: raft.currentTerm };
 }

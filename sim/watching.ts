@@ -14,15 +14,15 @@ import { type Hooks, hooksOf } from './hooks.ts';
 import { stateOf } from './inside.ts';
 import type { Life } from './life.ts';
 import type { Oracle } from './oracle.ts';
+import type { Participant } from './participant.ts';
 import { fold, hashText } from './random.ts';
-import type { Seat } from './seat.ts';
 import type { Trace } from './trace.ts';
 import {
   type AppliedRange,
   type CoreChange,
-  type CoreGlance,
+  type CoreSummary,
   type CoreView,
-  type Handing,
+  type JournalWrite,
   type Invariant,
   type Restart,
   type ServedRead,
@@ -95,7 +95,7 @@ export class Watch {
    * Called after the core's effects were carried out, when its log equals `handed`. At other times
    * the core may have changes that it has not emitted yet.
    */
-  onDrained(node: Seat): void {
+  onDrained(node: Participant): void {
     const { replica, watched } = node;
     if (replica === null) return;
     if (watched.core?.role === 'leader') this.#onTurn(node, replica);
@@ -108,7 +108,7 @@ export class Watch {
     });
   }
 
-  #onTurn(node: Seat, replica: Replica): void {
+  #onTurn(node: Participant, replica: Replica): void {
     const core = glance(replica);
     this.when(node.life, () => {
       for (const onTurn of this.#hooks.onTurn) onTurn(this.#world, node.watched, core);
@@ -140,7 +140,7 @@ export class Watch {
     for (const onCore of this.#hooks.onCore) onCore(this.#world, watched, change);
   }
 
-  onWrite(node: Seat, write: Write): void {
+  onWrite(node: Participant, write: Write): void {
     const { watched } = node;
     const core = node.replica === null ? null : glance(node.replica);
     this.when(node.life, () => {
@@ -148,9 +148,9 @@ export class Watch {
     });
   }
 
-  #onHanded(watched: WatchedNode, handing: Handing): void {
-    const { write } = handing;
-    for (const onWrite of this.#hooks.onWrite) onWrite(this.#world, watched, handing);
+  #onHanded(watched: WatchedNode, journalWrite: JournalWrite): void {
+    const { write } = journalWrite;
+    for (const onWrite of this.#hooks.onWrite) onWrite(this.#world, watched, journalWrite);
     const first = write.entries[0];
     if (first !== undefined && first.index <= watched.handed.last) this.count('conflictsTruncated');
     if (write.compacted !== null) this.count('compactions');
@@ -158,7 +158,7 @@ export class Watch {
     watched.pending.push(write);
   }
 
-  onDurable(node: Seat, write: Write): void {
+  onDurable(node: Participant, write: Write): void {
     const { watched } = node;
     this.when(node.life, () => {
       watched.durable.apply(write);
@@ -168,7 +168,7 @@ export class Watch {
     });
   }
 
-  onApply(node: Seat, range: Omit<AppliedRange, 'after'>): void {
+  onApply(node: Participant, range: Omit<AppliedRange, 'after'>): void {
     const { watched } = node;
     this.when(node.life, () => {
       const applied = { ...range, after: watched.applied };
@@ -177,23 +177,23 @@ export class Watch {
     });
   }
 
-  onExecute({ watched, replica, machine }: Seat): void {
+  onExecute({ watched, replica, machine }: Participant): void {
     if (replica === null || machine === null) return;
     const { role, currentTerm: term } = replica.core;
     const standing = { role, term, appliedTerm: replica.core.term(machine.applied) };
     for (const onExecute of this.#hooks.onExecute) onExecute(this.#world, watched, standing);
   }
 
-  onRead({ watched }: Seat): void {
+  onRead({ watched }: Participant): void {
     for (const onRead of this.#hooks.onRead) onRead(this.#world, watched);
   }
 
-  onServed({ watched }: Seat, read: ServedRead): void {
+  onServed({ watched }: Participant, read: ServedRead): void {
     for (const onServed of this.#hooks.onServed) onServed(this.#world, watched, read);
   }
 
   /** The node found that its state is damaged. */
-  onDamaged({ number, watched }: Seat): void {
+  onDamaged({ number, watched }: Participant): void {
     if (watched.damaged) return;
     watched.damaged = true;
     this.count('damagesFound');
@@ -201,11 +201,11 @@ export class Watch {
   }
 
   /** Called when a snapshot at index `applied` has replaced the node's state. */
-  onReplaced(node: Seat, applied: Index): void {
+  onReplaced(node: Participant, applied: Index): void {
     const { watched, number } = node;
     const { damaged, applied: before } = watched;
     watched.applied = applied;
-    watched.marred = false;
+    watched.hasCorruptPage = false;
     watched.damaged = false;
     watched.replaced++;
     this.count('snapshotsInstalled');
@@ -221,7 +221,7 @@ export class Watch {
   }
 
   /** Checks that a member's state matches the committed log. */
-  requireRight({ id, machine }: Seat): void {
+  requireRight({ id, machine }: Participant): void {
     if (machine === null) return;
     this.#world.truth.agree(machine.applied, machine.digest, id);
     const fault = this.#oracle.faultOf(machine);
@@ -232,7 +232,7 @@ export class Watch {
     for (const onRestart of this.#hooks.onRestart) onRestart(this.#world, node, restart);
   }
 
-  onSent(node: Seat, packet: Packet): void {
+  onSent(node: Participant, packet: Packet): void {
     const sent = chainMessageOf(packet);
     if (sent?.kind === 'version-query') this.count('versionQueries');
     if (sent?.kind === 'fenced') this.count('removalsAcknowledged');
@@ -297,7 +297,7 @@ const signOfRole: Record<CoreView['role'], string> = {
   learner: 'N ',
 };
 
-function glance({ core: raft }: Replica): CoreGlance {
+function glance({ core: raft }: Replica): CoreSummary {
   return { role: raft.role, term: raft.currentTerm, commit: raft.commit, config: raft.config };
 }
 

@@ -4,8 +4,8 @@ import type { Cluster } from './cluster.ts';
 import type { SimulatedGroup } from './group.ts';
 import { History, type Level, type Record } from './history.ts';
 import { ACCOUNTS, isRead, type Op } from './model.ts';
+import type { Participant } from './participant.ts';
 import { type Draw, STREAM } from './random.ts';
-import type { Seat } from './seat.ts';
 
 /** Errors that guarantee that the operation had no effect. */
 const NOTHING_DONE: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
@@ -73,15 +73,15 @@ export class Workload {
 
   #act(client: number, draw: Draw, round: number): void {
     const { events, setup } = this.#cluster;
-    const { seats } = this.group;
+    const { participants } = this.group;
     const op = this.#invent(draw, client * 1_000_000 + round);
     const drawn = levelOf(op, draw);
     // A chain has no weak reads: it answers them as linearizable ones.
     const level = drawn === 'weak' && this.group.chain !== null ? 'linearizable' : drawn;
-    const seat = seats[draw.below(seats.length)];
+    const participant = participants[draw.below(participants.length)];
     const timeoutMs = draw.pick([500, 2000, 4000]);
     const freshnessMs = draw.pick([0, 0, setup.electionTimeoutMs, 100]);
-    if (seat === undefined || seat.client === null) {
+    if (participant === undefined || participant.client === null) {
       this.#think(client, draw, round);
       return;
     }
@@ -89,7 +89,7 @@ export class Workload {
       client,
       op,
       level,
-      node: seat.number,
+      node: participant.number,
       calledAt: events.now,
     });
     this.#waiting++;
@@ -98,7 +98,7 @@ export class Workload {
     const key = isRepeatable ? name : null;
     this.#ask(
       record,
-      seat,
+      participant,
       { request: { op, level, timeoutMs, freshnessMs, key }, left: TRIES - 1 },
       () => {
         this.#waiting--;
@@ -110,13 +110,13 @@ export class Workload {
   /** Sends a request to a node. Calls `done` when it completes or the client gives up. */
   #ask(
     record: Record,
-    seat: Seat,
+    participant: Participant,
     { request, left }: { readonly request: Request; readonly left: number },
     done: () => void,
   ): void {
     const { events, count } = this.#cluster;
     const { watch } = this.group;
-    const { number, life, client: port } = seat;
+    const { number, life, client: port } = participant;
     const { level } = record;
     let isOver = port === null;
     const end = (): boolean => {
@@ -125,7 +125,10 @@ export class Workload {
       return isFirst;
     };
     const lose = (): void => {
-      const next = this.group.seats[(this.group.seats.indexOf(seat) + 1) % this.group.seats.length];
+      const next =
+        this.group.participants[
+          (this.group.participants.indexOf(participant) + 1) % this.group.participants.length
+        ];
       if (request.key !== null && left > 0 && next !== undefined) {
         count('repeatedWrites');
         this.#ask(record, next, { request, left: left - 1 }, done);
@@ -154,7 +157,7 @@ export class Workload {
         if (answer.ok) {
           this.history.succeed(record, { at: events.now, ...answer });
           this.#countAnswer(level, answer.here);
-          if (level === 'linearizable' && seat.holdsLease()) count('leaseReads');
+          if (level === 'linearizable' && participant.holdsLease()) count('leaseReads');
         } else this.#onError(record, answer.error.code);
         this.#cluster.trace(number, 'cl', show(record));
         done();

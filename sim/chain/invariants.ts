@@ -1,12 +1,12 @@
 import { type ChainNode, idsOf, isShort } from '../../src/chain/layout.ts';
 import type { Index } from '../../src/raft/entry.ts';
-import type { Seat } from '../seat.ts';
+import type { Participant } from '../participant.ts';
 import { type Invariant, Violation, type World } from '../watch.ts';
 import type { SimulatedCatalog } from './catalog.ts';
 
 /** The invariants specific to chain replication, checked after every step. */
 export function chainInvariants(
-  group: { readonly seats: readonly Seat[] },
+  group: { readonly participants: readonly Participant[] },
   catalog: SimulatedCatalog,
 ): Invariant[] {
   return [durablePrefix(catalog), onAllDisks(catalog), fenced(group), complete(catalog)];
@@ -55,21 +55,24 @@ function onAllDisks(catalog: SimulatedCatalog): Invariant {
  * I21: at all times, a node that would answer a strong read has every committed entry, and at most
  * one such node is a tail that answers version queries.
  */
-function fenced(group: { readonly seats: readonly Seat[] }): Invariant {
+function fenced(group: { readonly participants: readonly Participant[] }): Invariant {
   return {
     id: 'I21',
     onCore: ({ truth }) => {
       const { commit, committed } = truth;
       const tails = [];
-      for (const seat of group.seats) {
-        const core = seat.replica?.core;
-        if (core?.protocol !== 'chain' || !seat.holdsLease()) continue;
+      for (const participant of group.participants) {
+        const core = participant.replica?.core;
+        if (core?.protocol !== 'chain' || !participant.holdsLease()) continue;
         if (commit >= core.first && core.term(commit) !== committed[commit - 1]?.term) {
-          throw new Violation('I21', `${seat.id} would answer a read without entry ${commit}`);
+          throw new Violation(
+            'I21',
+            `${participant.id} would answer a read without entry ${commit}`,
+          );
         }
         // A process blocked on its disk runs ahead of global time, and so does its commit index.
-        const isTail = core.config.voters.at(-1) === seat.id && core.commit <= commit;
-        if (isTail && core.report().hasBegun) tails.push(seat.id);
+        const isTail = core.config.voters.at(-1) === participant.id && core.commit <= commit;
+        if (isTail && core.report().hasBegun) tails.push(participant.id);
       }
       if (tails.length > 1) throw new Violation('I21', `${tails.join(' and ')} are both the tail`);
     },

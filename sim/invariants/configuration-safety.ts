@@ -1,6 +1,6 @@
 import type { Config } from '../../src/raft/config.ts';
 import type { Index } from '../../src/raft/entry.ts';
-import { type CoreGlance, type Invariant, Violation, type WatchedNode } from '../watch.ts';
+import { type CoreSummary, type Invariant, Violation, type WatchedNode } from '../watch.ts';
 
 /**
  * I9: a leader appends a configuration only after committing the previous one and an entry of its
@@ -42,7 +42,7 @@ export function configurationSafety(): Invariant {
   };
 }
 
-function requireOwnCommit(node: WatchedNode, core: CoreGlance, index: Index): void {
+function requireOwnCommit(node: WatchedNode, core: CoreSummary, index: Index): void {
   if (node.handed.termAt(core.commit) === core.term) return;
   throw new Violation(
     'I9',

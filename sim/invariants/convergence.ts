@@ -3,13 +3,13 @@ import type { Config } from '../../src/raft/config.ts';
 import type { Index } from '../../src/raft/entry.ts';
 import type { SimulatedGroup } from '../group.ts';
 import type { KeptHistory } from '../machine-kind.ts';
-import type { Seat } from '../seat.ts';
+import type { Participant } from '../participant.ts';
 import { Violation } from '../watch.ts';
 import type { Workload } from '../workload.ts';
 
 /** The leader of a group, with its term and configuration. */
 export interface Leadership {
-  readonly seat: Seat;
+  readonly participant: Participant;
   readonly term: number;
   readonly config: Config;
 }
@@ -29,9 +29,11 @@ export function requireConvergence(clients: Workload, insist: boolean): string |
 
 /** Returns the group's current leadership; null if it has no leader. */
 export function leadershipOf(group: SimulatedGroup): Leadership | null {
-  const seat = group.leader();
-  const core = seat?.watched.core ?? null;
-  return seat === null || core === null ? null : { seat, term: core.term, config: core.config };
+  const participant = group.leader();
+  const core = participant?.watched.core ?? null;
+  return participant === null || core === null
+    ? null
+    : { participant, term: core.term, config: core.config };
 }
 
 /**
@@ -41,7 +43,7 @@ export function leadershipOf(group: SimulatedGroup): Leadership | null {
 export function requireStability(group: SimulatedGroup, before: Leadership | null): void {
   const after = leadershipOf(group);
   if (before === null || before.term === after?.term || isUnavailable(group)) return;
-  if (group.chain === null && before.seat.watched.core?.config !== before.config) return;
+  if (group.chain === null && before.participant.watched.core?.config !== before.config) return;
   throw new Violation(
     'I12',
     `Stability: after healing term ${before.term} was followed by ${String(after?.term)} without ` +
@@ -50,20 +52,20 @@ export function requireStability(group: SimulatedGroup, before: Leadership | nul
 }
 
 function whatIsMissing({ group, waiting }: Workload): string | null {
-  const { truth, seats } = group;
+  const { truth, participants } = group;
   const leader = group.leader();
   if (leader?.watched.core === null || leader === null) return 'nobody leads';
   const { commit, config } = leader.watched.core;
   if (commit < truth.commit) return `${leader.id} leads and has not committed everything`;
   const joining = group.chain?.newest?.joining.find(({ id }) =>
-    seats.some((seat) => seat.id === id && !seat.node.retired),
+    participants.some((participant) => participant.id === id && !participant.node.retired),
   );
   if (joining !== undefined) return `${joining.id} has not joined the chain`;
   for (const { id } of config.members) {
-    const seat = seats.find((candidate) => candidate.id === id);
-    if (seat === undefined || seat.node.retired) continue;
-    const { life, machine, watched } = seat;
-    const state = seat.isWitness ? seat.replica : machine;
+    const participant = participants.find((candidate) => candidate.id === id);
+    if (participant === undefined || participant.node.retired) continue;
+    const { life, machine, watched } = participant;
+    const state = participant.isWitness ? participant.replica : machine;
     if (life === null || state === null) return `${id} is not running`;
     if (state.applied !== commit) return `${id} has applied ${state.applied} of ${commit}`;
     if (machine !== null) truth.agree(commit, machine.digest, id);
@@ -71,10 +73,10 @@ function whatIsMissing({ group, waiting }: Workload): string | null {
     if (watched.damaged) return `${id} is waiting for a snapshot to repair its state`;
     if (watched.core?.recovering === true) return `${id} is still recovering`;
   }
-  const holders = seats.filter(({ replica }) => replica?.isOutside !== true);
+  const holders = participants.filter(({ replica }) => replica?.isOutside !== true);
   const difference = differenceOf(holders.map(({ machine }) => machine?.history() ?? null));
   if (difference !== null) return `the changes of entry ${difference} are not the same everywhere`;
-  const stray = seats.find(
+  const stray = participants.find(
     ({ life, node, watched }) =>
       life !== null && !node.retired && watched.core?.config.voters.length === 0,
   );
@@ -100,27 +102,27 @@ function differenceOf(histories: readonly (KeptHistory | null)[]): Index | null 
 }
 
 /** Whether disk corruption or permanently lost nodes have left the group without a majority. */
-function isUnavailable({ seats, chain }: SimulatedGroup): boolean {
+function isUnavailable({ participants, chain }: SimulatedGroup): boolean {
   if (chain !== null) {
     // A chain also stops if it loses its last complete node or falls below its minimum size.
-    const main = seats[0]?.node.seats[0]?.group;
+    const main = participants[0]?.node.participants[0]?.group;
     const { complete = [], order = [], joining = [], minimum = 0 } = chain.newest ?? {};
-    const running = seats.filter(({ node, life }) => !node.retired && life !== null);
+    const running = participants.filter(({ node, life }) => !node.retired && life !== null);
     const whole = running.filter(({ watched }) => !watched.tainted && !watched.damaged);
-    const count = (nodes: readonly ChainNode[], among: readonly Seat[]): number =>
-      nodes.filter(({ id }) => among.some((seat) => seat.id === id)).length;
+    const count = (nodes: readonly ChainNode[], among: readonly Participant[]): number =>
+      nodes.filter(({ id }) => among.some((participant) => participant.id === id)).length;
     const isStopped =
       count(complete, whole) === 0 || count([...order, ...joining], running) < minimum;
     return (main !== undefined && isUnavailable(main)) || (chain.newest !== null && isStopped);
   }
-  const configs = seats
+  const configs = participants
     .flatMap(({ watched }) => watched.core?.config ?? [])
     .filter(({ voters }) => voters.length > 0);
   return configs.some(({ voters }) => {
     const whole = voters.filter((id) => {
-      const seat = seats.find((candidate) => candidate.id === id);
-      if (seat === undefined) return false;
-      return !seat.node.retired && !seat.watched.tainted && seat.life !== null;
+      const participant = participants.find((candidate) => candidate.id === id);
+      if (participant === undefined) return false;
+      return !participant.node.retired && !participant.watched.tainted && participant.life !== null;
     });
     return whole.length <= voters.length / 2;
   });

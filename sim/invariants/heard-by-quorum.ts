@@ -1,6 +1,6 @@
 import type { NodeId } from '../../src/base/ids.ts';
 import type { Config } from '../../src/raft/config.ts';
-import { type CoreGlance, type Invariant, Violation } from '../watch.ts';
+import { type CoreSummary, type Invariant, Violation } from '../watch.ts';
 
 /**
  * How many election timeouts a leader may last without a quorum. It checks once per timeout, so
@@ -71,7 +71,7 @@ export function heardByQuorum(): Invariant {
   };
 }
 
-function isSame(leadership: Leadership, life: number, { term, config }: CoreGlance): boolean {
+function isSame(leadership: Leadership, life: number, { term, config }: CoreSummary): boolean {
   return leadership.life === life && leadership.term === term && leadership.config === config;
 }
 

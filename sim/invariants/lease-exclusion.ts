@@ -1,16 +1,19 @@
 import type { NodeId } from '../../src/base/ids.ts';
-import type { Seat } from '../seat.ts';
+import type { Participant } from '../participant.ts';
 import { type Invariant, Violation } from '../watch.ts';
 
 /** I14: two nodes never consider their leases valid at the same global time. */
-export function leaseExclusion(group: { readonly seats: readonly Seat[] }): Invariant {
+export function leaseExclusion(group: {
+  readonly participants: readonly Participant[];
+}): Invariant {
   return {
     id: 'I14',
     onCore: (_world, _node, { after }) => {
       if (after.role !== 'leader') return;
       const holders: NodeId[] = [];
-      for (const seat of group.seats) {
-        if (seat.watched.core?.role === 'leader' && seat.holdsLease()) holders.push(seat.id);
+      for (const participant of group.participants) {
+        if (participant.watched.core?.role === 'leader' && participant.holdsLease())
+          holders.push(participant.id);
       }
       if (holders.length < 2) return;
       throw new Violation('I14', `${holders.join(' and ')} hold a lease at the same time`);

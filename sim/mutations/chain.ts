@@ -250,27 +250,27 @@ const BUGS: readonly Omit<Mutation, 'seeds'>[] = [
 /** Bugs of chain replication; most are known from other implementations (docs/known-bugs.md). */
 export const chainMutations: readonly Mutation[] = BUGS.map((bug) => ({ ...bug, seeds: 60 }));
 
-function onCore(bend: (core: Chain, state: ChainState) => void): Pick<Mutation, 'second'> {
+function onCore(patch: (core: Chain, state: ChainState) => void): Pick<Mutation, 'second'> {
   return {
     second: ({ core }) => {
-      if (core.protocol === 'chain') bend(core, chainStateOf(core));
+      if (core.protocol === 'chain') patch(core, chainStateOf(core));
     },
   };
 }
 
-function eachTurn(bend: (state: ChainState) => unknown): Pick<Mutation, 'second'> {
-  return onCore((core, state) => before(core, 'takeEffects', () => bend(state)));
+function eachTurn(patch: (state: ChainState) => unknown): Pick<Mutation, 'second'> {
+  return onCore((core, state) => before(core, 'takeEffects', () => patch(state)));
 }
 
 function onCatalog(
-  bend: (catalog: ChainCatalog, all: Layout['order']) => ChainCatalog,
+  patch: (catalog: ChainCatalog, all: Layout['order']) => ChainCatalog,
 ): Pick<Mutation, 'host'> {
   return {
     host: (host) => {
       const follow = host.chains.follow.bind(host.chains);
       host.chains.follow = (catalog) => {
         follow(
-          bend(
+          patch(
             catalog,
             host.config.members.map(({ id, incarnation }) => ({ id, incarnation })),
           ),
@@ -294,9 +294,9 @@ function before<Name extends string, Owner extends Record<Name, (...given: never
   first: (...given: Parameters<Owner[Name]>) => unknown,
 ): void {
   const method = owner[name];
-  const bent = (...given: Parameters<Owner[Name]>): unknown => {
+  const mutated = (...given: Parameters<Owner[Name]>): unknown => {
     first(...given);
     return method.apply(owner, given);
   };
-  Object.assign(owner, { [name]: bent });
+  Object.assign(owner, { [name]: mutated });
 }

@@ -1,8 +1,8 @@
 import type { Message } from '../../src/raft/message.ts';
 import type { Raft } from '../../src/raft/raft.ts';
 import type { Mutation } from '../mutations.ts';
-import { bendEffects } from './messages.ts';
-import { deposedLeaders, fallenLeaders, QUICK } from './moments.ts';
+import { patchEffects } from './messages.ts';
+import { deposedLeaders, leaderCrashes, QUICK } from './triggers.ts';
 
 /** Isolated leaders, with many clients reading and writing a single key. */
 const CUT_OFF = {
@@ -18,7 +18,7 @@ export const coreMutations: readonly Mutation[] = [
     seeds: 100,
     setup: { nodes: 3, spares: 2 },
     core: (raft, { id }) => {
-      bendInput(raft, (message, now) => {
+      patchInput(raft, (message, now) => {
         const { learners, voters } = raft.status().config;
         if (message.kind !== 'append-reply' || !learners.includes(message.from)) return message;
         const voter = voters.find((other) => other !== id) ?? message.from;
@@ -32,7 +32,7 @@ export const coreMutations: readonly Mutation[] = [
     what: 'an acknowledgement from one follower is counted for another too',
     seeds: 40,
     core: (raft, { id }) => {
-      bendInput(raft, (message) => {
+      patchInput(raft, (message) => {
         const { voters } = raft.status().config;
         if (message.kind !== 'append-reply' || message.hint !== null) return message;
         const other = voters.find((voter) => voter !== id && voter !== message.from);
@@ -45,7 +45,7 @@ export const coreMutations: readonly Mutation[] = [
     what: 'a vote granted counts for a second voter too',
     seeds: 60,
     setup: { nodes: 5, ...QUICK },
-    faults: fallenLeaders(300),
+    faults: leaderCrashes(300),
     core: (raft, { id }) => {
       const step = raft.step.bind(raft);
       raft.step = (message, now) => {
@@ -62,7 +62,7 @@ export const coreMutations: readonly Mutation[] = [
     what: 'a leader ignores higher terms',
     seeds: 300,
     core: (raft) => {
-      bendInput(raft, (message) => {
+      patchInput(raft, (message) => {
         const { term, role } = raft.status();
         return role === 'leader' && message.term > term ? null : message;
       });
@@ -98,7 +98,7 @@ export const coreMutations: readonly Mutation[] = [
     what: 'the index of a confirmed read is lower than the commit index',
     seeds: 60,
     core: (raft) => {
-      bendEffects(raft, (effects) => ({
+      patchEffects(raft, (effects) => ({
         ...effects,
         reads: effects.reads.map((read) => ({ ...read, index: Math.max(0, read.index - 3) })),
       }));
@@ -110,7 +110,7 @@ export const coreMutations: readonly Mutation[] = [
     seeds: 100,
     ...CUT_OFF,
     core: (raft) => {
-      bendInput(raft, (message) =>
+      patchInput(raft, (message) =>
         message.kind === 'heartbeat-reply' || message.kind === 'append-reply'
           ? { ...message, readSequence: 1e9 }
           : message,
@@ -122,7 +122,7 @@ export const coreMutations: readonly Mutation[] = [
     what: 'uncommitted entries are applied',
     seeds: 20,
     core: (raft) => {
-      bendEffects(raft, (effects) => {
+      patchEffects(raft, (effects) => {
         const { last } = raft.status();
         const apply = effects.apply === null ? null : { ...effects.apply, through: last };
         return { ...effects, apply };
@@ -135,7 +135,7 @@ export const coreMutations: readonly Mutation[] = [
     seeds: 100,
     setup: { compactBytes: 400, trailingBytes: 0 },
     core: (raft) => {
-      bendEffects(raft, (effects) => ({ ...effects, snapshots: [] }));
+      patchEffects(raft, (effects) => ({ ...effects, snapshots: [] }));
     },
   },
   {
@@ -143,7 +143,7 @@ export const coreMutations: readonly Mutation[] = [
     what: 'an idle leader sends no heartbeats',
     seeds: 20,
     core: (raft) => {
-      bendEffects(raft, (effects) => ({
+      patchEffects(raft, (effects) => ({
         ...effects,
         sendNow: effects.sendNow.filter(({ kind }) => kind !== 'heartbeat'),
       }));
@@ -184,7 +184,7 @@ export const coreMutations: readonly Mutation[] = [
         asked.push(context);
         ask(context);
       };
-      bendEffects(raft, (effects) => {
+      patchEffects(raft, (effects) => {
         const index = effects.reads[0]?.index;
         if (index === undefined) return effects;
         return { ...effects, reads: asked.splice(0).map((context) => ({ context, index })) };
@@ -196,7 +196,7 @@ export const coreMutations: readonly Mutation[] = [
     what: 'messages that wait for a sync are never sent',
     seeds: 5,
     core: (raft) => {
-      bendEffects(raft, (effects) => ({ ...effects, sendAfter: [] }));
+      patchEffects(raft, (effects) => ({ ...effects, sendAfter: [] }));
     },
   },
   {
@@ -204,7 +204,7 @@ export const coreMutations: readonly Mutation[] = [
     what: 'a read that could not be confirmed is answered all the same',
     seeds: 60,
     core: (raft) => {
-      bendEffects(raft, (effects) => ({
+      patchEffects(raft, (effects) => ({
         ...effects,
         failedReads: [],
         reads: [
@@ -216,7 +216,7 @@ export const coreMutations: readonly Mutation[] = [
   },
 ];
 
-function bendInput(raft: Raft, change: (message: Message, now: number) => Message | null): void {
+function patchInput(raft: Raft, change: (message: Message, now: number) => Message | null): void {
   const step = raft.step.bind(raft);
   raft.step = (message, now) => {
     const changed = change(message, now);
@@ -236,5 +236,5 @@ function answerReads(
     if (picks(raft.status())) ready.push({ context, index: index() });
     ask(context);
   };
-  bendEffects(raft, (effects) => ({ ...effects, reads: [...ready.splice(0), ...effects.reads] }));
+  patchEffects(raft, (effects) => ({ ...effects, reads: [...ready.splice(0), ...effects.reads] }));
 }

@@ -1,12 +1,12 @@
 import type { Replica } from '../../src/replica/replica.ts';
 import { executionOf } from '../inside.ts';
 import type { Mutation } from '../mutations.ts';
-import { fallenLeaders, QUICK } from './moments.ts';
+import { leaderCrashes, QUICK } from './triggers.ts';
 
 /** Frequent leader changes while writes are in progress. */
-const RESTLESS = {
+const LEADER_CHURN = {
   setup: { nodes: 5, clients: 5, thinkMs: 50, keys: 1, ...QUICK },
-  faults: fallenLeaders(300),
+  faults: leaderCrashes(300),
 } as const;
 
 /** Bugs in which a leader executes commands or serves reads when it must not. */
@@ -15,23 +15,23 @@ export const executionMutations: readonly Mutation[] = [
     name: 'execute-before-own-entry',
     what: 'a new leader executes before the first entry of its term is applied',
     seeds: 40,
-    ...RESTLESS,
+    ...LEADER_CHURN,
     replica: beginAtOnce,
   },
   {
     name: 'execute-before-own-entry-blind',
     what: 'a new leader executes too early, and the base state of entries is not checked',
     seeds: 200,
-    ...RESTLESS,
+    ...LEADER_CHURN,
     breaks: 'an entry for another state is skipped',
-    unasked: ['I5', 'I18'],
+    skipped: ['I5', 'I18'],
     replica: beginAtOnce,
   },
   {
     name: 'read-before-own-entry',
     what: 'a new leader answers weak reads before the first entry of its term is applied',
     seeds: 100,
-    ...RESTLESS,
+    ...LEADER_CHURN,
     replica: (replica) => {
       Object.defineProperty(replica, 'isReady', { get: () => replica.isLeader });
     },

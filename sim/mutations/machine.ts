@@ -1,10 +1,10 @@
 import type { Mutation } from '../mutations.ts';
-import { fallenLeaders, QUICK } from './moments.ts';
+import { leaderCrashes, QUICK } from './triggers.ts';
 
 /** Multi-entry transactions, and leaders that crash before replicating the last entry. */
 const PARTS = {
   setup: { nodes: 3, clients: 5, thinkMs: 50, longPercent: 60, uncommittedBytesMax: 1, ...QUICK },
-  faults: fallenLeaders(300),
+  faults: leaderCrashes(300),
 } as const;
 
 /** Bugs in the model state machine's versions, checkpoints and readers. */

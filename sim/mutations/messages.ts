@@ -10,7 +10,7 @@ export const messageMutations: readonly Mutation[] = [
     what: 'votes and acknowledgements are sent before the sync completes',
     seeds: 5,
     core: (raft) => {
-      bendEffects(raft, (effects) => ({
+      patchEffects(raft, (effects) => ({
         ...effects,
         sendNow: [...effects.sendNow, ...effects.sendAfter.map(({ message }) => message)],
         sendAfter: [],
@@ -46,7 +46,7 @@ export const messageMutations: readonly Mutation[] = [
     what: 'every vote asked for is granted',
     seeds: 40,
     core: (raft) => {
-      bendMessages(raft, (message) =>
+      patchMessages(raft, (message) =>
         message.kind === 'vote-reply' ? { ...message, granted: true } : message,
       );
     },
@@ -56,7 +56,7 @@ export const messageMutations: readonly Mutation[] = [
     what: 'a candidate claims a longer log than it has',
     seeds: 60,
     core: (raft) => {
-      bendMessages(raft, (message) =>
+      patchMessages(raft, (message) =>
         message.kind === 'vote' || message.kind === 'pre-vote'
           ? { ...message, last: { term: message.last.term + 1000, index: message.last.index } }
           : message,
@@ -68,7 +68,7 @@ export const messageMutations: readonly Mutation[] = [
     what: 'a heartbeat carries a commit index beyond what the follower has acknowledged',
     seeds: 100,
     core: (raft) => {
-      bendMessages(raft, (message) =>
+      patchMessages(raft, (message) =>
         message.kind === 'heartbeat' ? { ...message, commit: raft.status().commit } : message,
       );
     },
@@ -78,7 +78,7 @@ export const messageMutations: readonly Mutation[] = [
     what: 'an append says that the entries it carries are committed',
     seeds: 20,
     core: (raft) => {
-      bendMessages(raft, (message) =>
+      patchMessages(raft, (message) =>
         message.kind === 'append'
           ? { ...message, commit: message.previous.index + message.entries.length }
           : message,
@@ -90,7 +90,7 @@ export const messageMutations: readonly Mutation[] = [
     what: 'a follower acknowledges one entry more than it has',
     seeds: 20,
     core: (raft) => {
-      bendMessages(raft, (message) =>
+      patchMessages(raft, (message) =>
         message.kind === 'append-reply' && message.hint === null
           ? { ...message, index: message.index + 1 }
           : message,
@@ -102,7 +102,7 @@ export const messageMutations: readonly Mutation[] = [
     what: 'a follower acknowledges appends whose previous entry it does not have',
     seeds: 60,
     core: (raft) => {
-      bendMessages(raft, (message) =>
+      patchMessages(raft, (message) =>
         message.kind === 'append-reply' ? { ...message, hint: null } : message,
       );
     },
@@ -112,7 +112,7 @@ export const messageMutations: readonly Mutation[] = [
     what: 'rejections of appends are not sent',
     seeds: 60,
     core: (raft) => {
-      bendMessages(raft, (message) =>
+      patchMessages(raft, (message) =>
         message.kind === 'append-reply' && message.hint !== null ? null : message,
       );
     },
@@ -122,7 +122,7 @@ export const messageMutations: readonly Mutation[] = [
     what: 'entries are sent with the term of their leader instead of their own',
     seeds: 40,
     core: (raft) => {
-      bendMessages(raft, (message) =>
+      patchMessages(raft, (message) =>
         message.kind === 'append'
           ? {
               ...message,
@@ -135,7 +135,7 @@ export const messageMutations: readonly Mutation[] = [
 ];
 
 /** Intercepts and modifies the effects that a core emits. */
-export function bendEffects(raft: Raft, change: (effects: Effects) => Effects): void {
+export function patchEffects(raft: Raft, change: (effects: Effects) => Effects): void {
   const take = raft.takeEffects.bind(raft);
   raft.takeEffects = () => {
     const effects = take();
@@ -144,8 +144,8 @@ export function bendEffects(raft: Raft, change: (effects: Effects) => Effects): 
 }
 
 /** Modifies or drops the messages that a core sends. */
-function bendMessages(raft: Raft, change: (message: Message) => Message | null): void {
-  bendEffects(raft, (effects) => ({
+function patchMessages(raft: Raft, change: (message: Message) => Message | null): void {
+  patchEffects(raft, (effects) => ({
     ...effects,
     sendNow: effects.sendNow.flatMap((message) => change(message) ?? []),
     sendAfter: effects.sendAfter.flatMap(({ ticket, message }) => {
@@ -156,7 +156,7 @@ function bendMessages(raft: Raft, change: (message: Message) => Message | null):
 }
 
 function early(raft: Raft, picks: (message: Message) => boolean): void {
-  bendEffects(raft, (effects) => ({
+  patchEffects(raft, (effects) => ({
     ...effects,
     sendNow: [
       ...effects.sendNow,

@@ -1,5 +1,5 @@
 import type { Mutation } from '../mutations.ts';
-import { deposedLeaders, fallenLeaders, QUICK, restarts } from './moments.ts';
+import { deposedLeaders, leaderCrashes, QUICK, restarts } from './triggers.ts';
 
 /** SQLite under load, with a checkpoint every few entries and slow readers. */
 const BUSY = {
@@ -52,7 +52,7 @@ export const pageMutations: readonly Mutation[] = [
     what: 'a checkpoint has pages that are not committed',
     seeds: 20,
     setup: BUSY,
-    faults: fallenLeaders(300),
+    faults: leaderCrashes(300),
     pages: (versions) => {
       versions.pin = versions.pinNewest.bind(versions);
     },

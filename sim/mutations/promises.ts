@@ -50,7 +50,7 @@ export const promiseMutations: readonly Mutation[] = [
     what: 'a write of unknown outcome is reported as failed',
     seeds: 100,
     replica: (replica) => {
-      bendOutcome(replica, (outcome) =>
+      patchOutcome(replica, (outcome) =>
         outcome.kind === 'unknown' ? { kind: 'superseded' } : outcome,
       );
     },
@@ -116,7 +116,7 @@ export const promiseMutations: readonly Mutation[] = [
     seeds: 20,
     replica: (replica) => {
       let before: Uint8Array | null = null;
-      bendOutcome(replica, (outcome) => {
+      patchOutcome(replica, (outcome) => {
         if (outcome.kind !== 'applied') return outcome;
         const result = before ?? outcome.result;
         before = outcome.result;
@@ -126,7 +126,7 @@ export const promiseMutations: readonly Mutation[] = [
   },
 ];
 
-function bendOutcome(
+function patchOutcome(
   replica: Replica,
   change: (outcome: ProposalOutcome) => ProposalOutcome,
 ): void {

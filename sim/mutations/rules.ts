@@ -3,7 +3,7 @@ import type { State } from '../../src/raft/state.ts';
 import { leaderOf, pretending, stateOf } from '../inside.ts';
 import type { Mutation } from '../mutations.ts';
 import type { Fault } from '../plan.ts';
-import { bridges, fallenLeaders, lostConnections, QUICK, reconfigurations } from './moments.ts';
+import { bridges, leaderCrashes, lostConnections, QUICK, reconfigurations } from './triggers.ts';
 
 const LEASES = {
   leases: true,
@@ -33,9 +33,9 @@ export const ruleMutations: readonly Mutation[] = [
     what: 'a new leader changes the configuration at once (the single-server bug of 2015)',
     seeds: 100,
     setup: { nodes: 4, spares: 2, ...QUICK },
-    faults: [...fallenLeaders(700), ...reconfigurations()],
+    faults: [...leaderCrashes(700), ...reconfigurations()],
     core: (raft) => {
-      bendConfigChange(raft, (state, act) => {
+      patchConfigChange(raft, (state, act) => {
         const firstOwn = leaderOf(state)?.firstOwn ?? 0;
         if (state.commit >= firstOwn) return act();
         return pretending(state, 'commit', { value: firstOwn, act });
@@ -48,7 +48,7 @@ export const ruleMutations: readonly Mutation[] = [
     seeds: 100,
     setup: { spares: 2 },
     core: (raft) => {
-      bendConfigChange(raft, (state, act) =>
+      patchConfigChange(raft, (state, act) =>
         pretending(state, 'configPending', { value: false, act }),
       );
     },
@@ -92,7 +92,7 @@ export const ruleMutations: readonly Mutation[] = [
     // One seed in thirteen finds it.
     seeds: 120,
     setup: { nodes: 5, clients: 5, thinkMs: 50, ...QUICK },
-    faults: fallenLeaders(1400),
+    faults: leaderCrashes(1400),
     core: (raft) => {
       const state = stateOf(raft);
       const step = raft.step.bind(raft);
@@ -218,7 +218,7 @@ export const ruleMutations: readonly Mutation[] = [
   },
 ];
 
-function bendConfigChange(
+function patchConfigChange(
   raft: Raft,
   around: (state: State, act: () => ConfigProposal) => ConfigProposal,
 ): void {

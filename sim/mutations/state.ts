@@ -1,9 +1,9 @@
 import type { Machine } from '../../src/replica/machine.ts';
 import type { Mutation } from '../mutations.ts';
-import { deposedLeaders, QUICK, wipedWitness } from './moments.ts';
+import { deposedLeaders, QUICK, wipedWitness } from './triggers.ts';
 
 /** A log that is compacted all the time. */
-const GREEDY = { compactBytes: 400, trailingBytes: 0 } as const;
+const EAGER_COMPACTION = { compactBytes: 400, trailingBytes: 0 } as const;
 
 /** Bugs in the state machine's responses to the driver. */
 export const stateMutations: readonly Mutation[] = [
@@ -12,7 +12,7 @@ export const stateMutations: readonly Mutation[] = [
     what: 'a range of several entries is applied without its last',
     seeds: 30,
     machine: (machine) =>
-      bend(machine, {
+      patch(machine, {
         apply: (entries, through) =>
           machine.apply(entries.length < 2 ? entries : entries.slice(0, -1), through),
       }),
@@ -23,15 +23,15 @@ export const stateMutations: readonly Mutation[] = [
     seeds: 60,
     setup: { nodes: 3, clients: 5, thinkMs: 50, ...QUICK },
     faults: deposedLeaders(),
-    machine: (machine) => bend(machine, { follow: () => {} }),
+    machine: (machine) => patch(machine, { follow: () => {} }),
   },
   {
     name: 'persist-nothing',
     what: 'the state is reported as durable without being written',
     seeds: 60,
-    setup: GREEDY,
+    setup: EAGER_COMPACTION,
     machine: (machine) =>
-      bend(machine, {
+      patch(machine, {
         persist: (done) => {
           done(machine.applied);
         },
@@ -41,9 +41,9 @@ export const stateMutations: readonly Mutation[] = [
     name: 'persist-index-ahead',
     what: 'a checkpoint claims one entry more than it holds',
     seeds: 60,
-    setup: GREEDY,
+    setup: EAGER_COMPACTION,
     machine: (machine) =>
-      bend(machine, {
+      patch(machine, {
         persist: (done) => {
           machine.persist((durable) => {
             done(durable + 1);
@@ -55,9 +55,9 @@ export const stateMutations: readonly Mutation[] = [
     name: 'restore-nothing',
     what: 'the state machine ignores an installed snapshot',
     seeds: 60,
-    setup: GREEDY,
+    setup: EAGER_COMPACTION,
     machine: (machine) =>
-      bend(machine, {
+      patch(machine, {
         restore: (_path, done) => {
           machine.persist(() => {
             done(machine.applied + 5);
@@ -69,9 +69,9 @@ export const stateMutations: readonly Mutation[] = [
     name: 'snapshot-index-ahead',
     what: 'a snapshot claims one entry more than it holds',
     seeds: 60,
-    setup: GREEDY,
+    setup: EAGER_COMPACTION,
     machine: (machine) =>
-      bend(machine, {
+      patch(machine, {
         snapshot: (path, done) => {
           machine.snapshot(path, (outcome) => {
             done(outcome.ok ? { ...outcome, index: outcome.index + 1 } : outcome);
@@ -96,7 +96,7 @@ export const stateMutations: readonly Mutation[] = [
     what: 'a long transaction gets into the log without its first entry',
     seeds: 20,
     machine: (machine) =>
-      bend(machine, {
+      patch(machine, {
         finish: (done) => {
           machine.finish((outcome) => {
             const entries = [...outcome.entries];
@@ -118,7 +118,7 @@ export const stateMutations: readonly Mutation[] = [
 ];
 
 /** Wraps `machine`, overriding the methods in `calls`. */
-function bend(machine: Machine, calls: Partial<Machine>): Machine {
+function patch(machine: Machine, calls: Partial<Machine>): Machine {
   return {
     get applied() {
       return machine.applied;
@@ -169,8 +169,8 @@ function bend(machine: Machine, calls: Partial<Machine>): Machine {
 /** Wraps `machine` so that its applied index is off by `by` until it applies an entry. */
 function misjudged(machine: Machine, by: number): Machine {
   const start = machine.applied;
-  const bent = bend(machine, {});
-  return Object.defineProperty(bent, 'applied', {
+  const mutated = patch(machine, {});
+  return Object.defineProperty(mutated, 'applied', {
     get: () => (start === 0 || machine.applied !== start ? machine.applied : start + by),
   });
 }

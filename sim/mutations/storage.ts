@@ -3,7 +3,7 @@ import type { Write } from '../../src/raft/effects.ts';
 import type { Disk, DiskFile } from '../../src/storage/disk.ts';
 import type { Mutation } from '../mutations.ts';
 import type { Found } from '../watch.ts';
-import { betrayals, failedSyncs, QUICK } from './moments.ts';
+import { lostWrites, failedSyncs, QUICK } from './triggers.ts';
 
 /** Bugs in the storage layer, between the core and the disk. */
 export const storageMutations: readonly Mutation[] = [
@@ -105,7 +105,7 @@ export const storageMutations: readonly Mutation[] = [
     what: 'a node that may have lost entries votes and campaigns as if it had not',
     seeds: 60,
     setup: { nodes: 3, compactBytes: 1_000_000, clients: 5, thinkMs: 50, ...QUICK },
-    faults: betrayals(),
+    faults: lostWrites(),
     restored: (found) => change(found, () => ({ recovering: null })),
   },
 ];
@@ -136,8 +136,8 @@ function methods(disk: Disk): Disk {
   };
 }
 
-function files(disk: Disk, bend: (file: DiskFile) => DiskFile): Disk {
-  return { ...methods(disk), open: (path, mode) => bend(plain(disk.open(path, mode))) };
+function files(disk: Disk, patch: (file: DiskFile) => DiskFile): Disk {
+  return { ...methods(disk), open: (path, mode) => patch(plain(disk.open(path, mode))) };
 }
 
 function plain(file: DiskFile): DiskFile {
@@ -205,6 +205,6 @@ function lateHardState(journal: NodeJournal): NodeJournal {
   });
 }
 
-function change(found: Found | null, bend: (found: Found) => Partial<Found>): Found | null {
-  return found === null ? null : { ...found, ...bend(found) };
+function change(found: Found | null, patch: (found: Found) => Partial<Found>): Found | null {
+  return found === null ? null : { ...found, ...patch(found) };
 }

@@ -78,20 +78,20 @@ export class JsonBytes {
 
   /** Appends bytes that are already encoded as JSON. */
   raw(from: Uint8Array): void {
-    this.#room(from.length);
+    this.#reserve(from.length);
     this.#copy(from, 0, from.length);
   }
 
   /** Appends the ASCII character with this code. */
   mark(code: number): void {
-    this.#room(1);
+    this.#reserve(1);
     this.#bytes[this.#end++] = code;
   }
 
   /** Appends JSON text that contains only ASCII characters. */
   ascii(text: string): void {
     const { length } = text;
-    this.#room(length);
+    this.#reserve(length);
     const bytes = this.#bytes;
     const end = this.#end;
     for (let at = 0; at < length; at++) bytes[end + at] = text.charCodeAt(at);
@@ -106,7 +106,7 @@ export class JsonBytes {
       return;
     }
     const digits = digitsOf(value);
-    this.#room(digits);
+    this.#reserve(digits);
     const bytes = this.#bytes;
     const start = this.#end;
     let rest = value;
@@ -135,7 +135,7 @@ export class JsonBytes {
   /** Appends `length` bytes of UTF-8 as a string. Each invalid byte becomes an escaped U+FFFD. */
   text(from: Uint8Array, start: number, length: number): void {
     const last = start + length;
-    this.#room(length + 2);
+    this.#reserve(length + 2);
     this.#bytes[this.#end++] = QUOTE;
     let at = start;
     for (;;) {
@@ -148,7 +148,7 @@ export class JsonBytes {
       }
       this.#end = end;
       if (at === last) break;
-      this.#room(last - at + ESCAPE_BYTES);
+      this.#reserve(last - at + ESCAPE_BYTES);
       at += this.#special(from, at, last);
     }
     this.#bytes[this.#end++] = QUOTE;
@@ -166,7 +166,7 @@ export class JsonBytes {
 
   /** Appends bytes as a quoted base64 string with padding. */
   base64(from: Uint8Array, start: number, length: number): void {
-    this.#room(Math.ceil(length / 3) * 4 + 2);
+    this.#reserve(Math.ceil(length / 3) * 4 + 2);
     const bytes = this.#bytes;
     let end = this.#end;
     bytes[end++] = QUOTE;
@@ -228,7 +228,7 @@ export class JsonBytes {
     bytes[this.#end++] = HEX[byte & 15] ?? 0;
   }
 
-  #room(more: number): void {
+  #reserve(more: number): void {
     if (this.#end + more > this.#bytes.length) this.#grow(more);
   }
 

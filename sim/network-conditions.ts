@@ -1,5 +1,5 @@
 /** The current delays and faults of the network. `Nemesis` changes them. */
-export class Weather {
+export class NetworkConditions {
   /** The minimum delay and the mean additional delay of a packet, in milliseconds. */
   delayMsMin = 0.2;
   delayMsMean = 0.5;

@@ -10,7 +10,7 @@ import type { SimulatedNode } from './node.ts';
 import type { WatchedNode } from './watch.ts';
 
 /** The state of one node for one replication group. */
-export class Seat {
+export class Participant {
   readonly node: SimulatedNode;
   readonly group: SimulatedGroup;
   /** The state that the invariants track. It survives process restarts. */
@@ -36,7 +36,7 @@ export class Seat {
       applied: 0,
       life: 0,
       tainted: false,
-      marred: false,
+      hasCorruptPage: false,
       damaged: false,
       replaced: 0,
       owed: 0,

@@ -11,7 +11,7 @@ export const QUICK = {
 } as const;
 
 /** Repeatedly crashes the current leader, every second time during a sync. */
-export function fallenLeaders(downMs: number): readonly Fault[] {
+export function leaderCrashes(downMs: number): readonly Fault[] {
   return Array.from({ length: 9 }, (_, i) => ({
     kind: 'crash',
     at: 800 + 900 * i,
@@ -99,7 +99,7 @@ export function failedSyncs(): readonly Fault[] {
  * Node 2 misses writes that nodes 0 and 1 commit. Then node 1's disk loses them and node 0 is
  * isolated. Nodes 1 and 2 must not elect a leader.
  */
-export function betrayals(): readonly Fault[] {
+export function lostWrites(): readonly Fault[] {
   return [1200, 3900, 6600].flatMap((at): Fault[] => [
     { kind: 'isolate', at: at - 400, node: 2, way: 'both', forMs: 1400 },
     { kind: 'disk-lies', at, node: 1, how: 'bit-flip' },
@@ -109,7 +109,7 @@ export function betrayals(): readonly Fault[] {
   ]);
 }
 
-/** Like `betrayals`, but node 1's data directory is wiped instead of corrupted. */
+/** Like `lostWrites`, but node 1's data directory is wiped instead of corrupted. */
 export function wipedWitness(): readonly Fault[] {
   return [
     { kind: 'transfer', at: 700, to: 0 },
