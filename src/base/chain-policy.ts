@@ -33,6 +33,8 @@ export interface ChainView {
   readonly joining: readonly NodeId[];
   /** With fewer members than this, the chain refuses writes. */
   readonly minimum: number;
+  /** The leader of the catalog, which repairs the chain; null during an election. */
+  readonly coordinator: NodeId | null;
 }
 
 /** A chain over all nodes. */

@@ -1,6 +1,6 @@
 import { type ChainPolicy, type ChainView, DEFAULT_POLICY } from '../base/chain-policy.ts';
 import { QuorliteError } from '../base/errors.ts';
-import type { GroupId } from '../base/ids.ts';
+import type { GroupId, NodeId } from '../base/ids.ts';
 import { idsOf, type Layout } from '../chain/layout.ts';
 import { holdsData, parseZone, place } from '../chain/placement.ts';
 import type { ChainRecord } from '../host/chains/record.ts';
@@ -42,8 +42,11 @@ export async function saveLayouts(
 }
 
 /** A layout as clients see it. */
-export function viewOf({ epoch, order, joining, minimum }: Layout): ChainView {
-  return { epoch, order: idsOf(order), joining: idsOf(joining), minimum };
+export function viewOf(
+  { epoch, order, joining, minimum }: Layout,
+  coordinator: NodeId | null,
+): ChainView {
+  return { epoch, order: idsOf(order), joining: idsOf(joining), minimum, coordinator };
 }
 
 /** @throws {QuorliteError} `invalid-request` when it names an unknown node, zone or epoch */

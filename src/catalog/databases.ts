@@ -288,7 +288,8 @@ export class NodeDatabases implements Databases {
   #describe(name: string): DatabaseInfo {
     const { id, settings } = this.#get(name).record;
     const layout = this.#chains.get(id)?.layout ?? null;
-    return { name, id, settings, ...(layout === null ? {} : { chain: viewOf(layout) }) };
+    if (layout === null) return { name, id, settings };
+    return { name, id, settings, chain: viewOf(layout, this.#parts?.node.coordinator ?? null) };
   }
 
   get #entered(): MakingParts {

@@ -2,6 +2,7 @@
  * One node's HTTP API, asked directly: the point is to hear what this node says, so nothing here
  * follows a leader or tries again.
  */
+import type { ChainView } from '../base/chain-policy.ts';
 import type { NodeId } from '../base/ids.ts';
 
 /** A question to one node. */
@@ -40,6 +41,18 @@ export async function leaderOf(question: Question): Promise<NodeId | null> {
     return typeof id === 'string' ? id : null;
   } catch {
     // A node that is down or has no leader: the caller asks another one, or later.
+    return null;
+  }
+}
+
+/** The chain of `main` as this node sees it; null when there is none, or no answer. */
+export async function chainOf(question: Question): Promise<ChainView | null> {
+  try {
+    const all = items(member(await ask(question, '/databases', null), 'databases'));
+    const main = all.find((one) => member(one, 'name') === 'main');
+    return (member(main, 'chain') ?? null) as ChainView | null;
+  } catch {
+    // The node is down, or the catalog has no leader: the caller asks again.
     return null;
   }
 }

@@ -1,5 +1,6 @@
 /** The options of the commands: flags, variables, keys of the file and the help come from here. */
 import { BACKUP_FORMATS, type BackupFormat } from '../api/backup.ts';
+import type { Protocol } from '../base/chain-policy.ts';
 import { READ_LEVELS, type ReadLevel } from '../base/read-level.ts';
 import { type ProtocolOptions, protocolOptions } from './database/protocol-options.ts';
 import { accessOptions, type AccessOptions } from './options/access.ts';
@@ -41,6 +42,7 @@ export const ROW_MODES = [
 export interface DevOptions {
   readonly nodes: number;
   readonly data: string;
+  readonly protocol: Protocol | null;
   readonly httpBase: number;
   readonly logLevel: LogLevel;
 }
@@ -118,6 +120,7 @@ export interface RecoverOptions {
 
 /** `quorlite demo`. */
 export interface DemoOptions {
+  readonly protocol: Protocol;
   readonly seconds: number;
   readonly nodes: number;
   readonly data: string | null;
@@ -130,6 +133,9 @@ export const devOptions: OptionTable<DevOptions> = {
   data: option(filePath('directory'), {
     about: 'where their data stays from one run to the next',
     default: './quorlite-dev',
+  }),
+  protocol: optional(oneOf(['raft', 'chain']), {
+    about: 'how the database main is replicated; without it as in the last run, at first raft',
   }),
   httpBase: option(count({ min: 1, max: 65_000 }), {
     about: 'port of the first node; every node takes two',
@@ -258,6 +264,10 @@ export const recoverOptions: OptionTable<RecoverOptions> = {
 
 /** The table of `demo`. */
 export const demoOptions: OptionTable<DemoOptions> = {
+  protocol: option(oneOf(['raft', 'chain']), {
+    about: 'how the database is replicated',
+    default: 'raft',
+  }),
   seconds: option(count({ min: 1, max: 86_400 }), {
     about: 'how long nodes are killed',
     default: '30',

@@ -160,6 +160,11 @@ export class DatabaseNode {
     return this.#node.host.config.members;
   }
 
+  /** The leader of the catalog; null when this node knows none. */
+  get coordinator(): NodeId | null {
+    return this.#node.host.chains.coordinator;
+  }
+
   /** Takes what the catalog says about chains. This comes before `add` for a new one. */
   followChains(catalog: ChainCatalog): void {
     this.#node.host.chains.follow(catalog);
@@ -409,7 +414,7 @@ export class DatabaseNode {
       usable: () =>
         !replica.core.status().recovering &&
         !replica.damaged &&
-        (!replica.isChain || host.chains.hasCoordinator),
+        (!replica.isChain || host.chains.coordinator !== null),
       status: () => this.status(group),
     });
   }

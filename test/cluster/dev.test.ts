@@ -29,9 +29,10 @@ async function freeRow(length: number): Promise<number> {
 
 async function startDev(
   directory: string,
+  more: readonly string[] = [],
 ): Promise<{ readonly dev: Program; readonly base: number }> {
   const base = await freeRow(2 * NODES);
-  const dev = new Program(['dev', '--data', directory, '--http-base', String(base)]);
+  const dev = new Program(['dev', '--data', directory, '--http-base', String(base), ...more]);
   return { dev, base };
 }
 
@@ -134,4 +135,18 @@ test('demo finds nothing lost', async () => {
   assert.match(stdout, /^lost +0$/m);
   assert.match(stdout, /Nothing acknowledged was lost/);
   assert.equal(code, 0);
+});
+
+test('demo --protocol chain kills members, and prints the outages by position', async () => {
+  const { code, stdout } = await runProgram(['demo', '--protocol', 'chain', '--seconds', '3']);
+  assert.match(stdout, /^(head|middle|tail) killed +\d, to the next write: median \d+ ms/m);
+  assert.match(stdout, /^reads +[1-9]\d* linearizable, 0 wrong$/m);
+  assert.equal(stdout.match(/^content of n/gm)?.length, NODES);
+  assert.equal(code, 0, stdout);
+});
+
+test('dev --protocol chain puts main on a chain of all nodes', async (t) => {
+  const { dev } = await startDev(await temporary(t), ['--protocol', 'chain']);
+  await using program = dev;
+  await program.prints(/The cluster is ready; the chain is n\d -> n\d -> n\d/);
 });

@@ -1,12 +1,14 @@
 import { randomInt } from 'node:crypto';
 
+import type { Protocol } from '../../base/chain-policy.ts';
 import { messageOf } from '../../base/errors.ts';
 import { Sfc32 } from '../../base/prng.ts';
 import { makeLocalCluster, type LocalCluster } from '../local-cluster.ts';
+import { setMainProtocol } from '../main-protocol.ts';
 import type { DemoOptions } from '../options.ts';
 import { pause } from '../wait.ts';
 import { checkAtRest } from './audit.ts';
-import { heal, runKiller } from './killer.ts';
+import { heal, runKiller, wholeChain } from './killer.ts';
 import { Ledger } from './ledger.ts';
 import { Outages } from './outages.ts';
 import { runReader, type Reads } from './reader.ts';
@@ -24,7 +26,6 @@ interface RunRecord {
   readonly outages: Outages;
   readonly reads: Reads;
   kills: number;
-  leaderKills: number;
   problem: string | null;
 }
 
@@ -42,7 +43,6 @@ export async function demo(options: DemoOptions): Promise<number> {
     outages: new Outages(),
     reads: { done: 0, violations: [] },
     kills: 0,
-    leaderKills: 0,
     problem: null,
   };
   using signals = catchSignals();
@@ -53,7 +53,7 @@ export async function demo(options: DemoOptions): Promise<number> {
     events: { onLine: () => undefined, onExit: () => undefined },
   });
   console.log(`${options.nodes} nodes in ${cluster.directory}, seed ${seed}`);
-  const summary = await run({ cluster, record, signals, seconds: options.seconds, seed });
+  const summary = await run({ ...options, cluster, record, signals, seed });
   process.stdout.write(formatSummary(summary));
   return isSound(summary) ? 0 : 1;
 }
@@ -62,29 +62,32 @@ interface Run {
   readonly cluster: LocalCluster;
   readonly record: RunRecord;
   readonly signals: Signals;
+  readonly protocol: Protocol;
   readonly seconds: number;
   readonly seed: number;
 }
 
 async function run(settings: Run): Promise<Summary> {
-  const { cluster, record, signals } = settings;
+  const { cluster, record, signals, protocol } = settings;
   const summary: Summary = {
     audit: null,
     problem: null,
     reads: 0,
     violations: [],
     kills: 0,
-    leaderKills: 0,
     longestOutageMs: 0,
-    failoversMs: [],
+    failoversMs: {},
     hashes: [],
   };
   try {
     await heal(cluster.nodes, signals.run);
+    await setMainProtocol(cluster.urls, protocol);
+    if (protocol === 'chain') await wholeChain(cluster.nodes, signals.run);
     await setUp(cluster.urls, signals.run);
     await traffic(settings);
     console.log('The killing is over: healing and comparing.');
     await heal(cluster.nodes, signals.all);
+    if (protocol === 'chain') await wholeChain(cluster.nodes, signals.all);
     if (signals.all.aborted) return withRecord({ ...summary, problem: 'interrupted' }, record);
     const hashes = await compareNodes(cluster.urls);
     const check = await checkAtRest(cluster.urls[0] ?? '', record.ledger, WRITERS);
@@ -96,7 +99,7 @@ async function run(settings: Run): Promise<Summary> {
 }
 
 /** Writers, readers and the killer, until the time is over or somebody interrupts. */
-async function traffic({ cluster, record, signals, seconds, seed }: Run): Promise<void> {
+async function traffic({ cluster, record, signals, seconds, seed, protocol }: Run): Promise<void> {
   const { ledger, outages, reads } = record;
   // After the time is up, writes go on until the cluster is whole again.
   const over = new AbortController();
@@ -112,16 +115,15 @@ async function traffic({ cluster, record, signals, seconds, seed }: Run): Promis
   try {
     await runKiller({
       nodes: cluster.nodes,
+      protocol,
       outages,
       random: new Sfc32(seed, 0),
       enough: AbortSignal.timeout(seconds * 1000),
       signal: signals.run,
-      onKill(id, leader) {
+      onKill(id, roles) {
         record.kills++;
-        if (leader) record.leaderKills++;
-        console.log(`  kill -9 ${id}${leader ? ', the leader' : ''}`);
+        console.log(`  kill -9 ${id}${roles.map((role) => `, the ${role}`).join('')}`);
       },
-      onWhole: () => undefined,
     });
   } catch (error) {
     record.problem = messageOf(error);
@@ -158,7 +160,6 @@ function withRecord(summary: Summary, record: RunRecord): Summary {
     reads: record.reads.done,
     violations: record.reads.violations,
     kills: record.kills,
-    leaderKills: record.leaderKills,
     longestOutageMs: record.outages.longestMs,
     failoversMs: record.outages.failoversMs,
   };

@@ -1,8 +1,10 @@
+import type { ChainView, Protocol } from '../../base/chain-policy.ts';
 import { below, type Random } from '../../base/prng.ts';
-import { isReady, leaderOf } from '../ask.ts';
+import { chainOf, isReady, leaderOf } from '../ask.ts';
 import type { NodeProcess } from '../processes.ts';
 import { pause } from '../wait.ts';
-import type { Outages } from './outages.ts';
+import type { Outages, Role } from './outages.ts';
+import { drawMember, type Position, positionsOf } from './positions.ts';
 
 /** Kills of the leader among ten. */
 const LEADER_KILLS_OF_TEN = 7;
@@ -13,25 +15,24 @@ const QUESTION_MS = 1000;
 /** Longer than any election or restart on a busy machine: then something is broken. */
 const RECOVERY_MS_MAX = 30_000;
 
-/** One kill that happened. */
-export interface Kill {
-  readonly id: string;
-  readonly leader: boolean;
-  /** From the kill to a cluster that is whole again: the node is back and has caught up. */
-  readonly wholeMs: number;
+/** A node to kill. */
+interface Victim {
+  readonly node: NodeProcess;
+  /** Empty for a follower of Raft, for which no write waits. */
+  readonly roles: readonly Role[];
 }
 
 /** What the killer needs. */
 export interface KillerSettings {
   readonly nodes: readonly NodeProcess[];
+  readonly protocol: Protocol;
   readonly outages: Outages;
   readonly random: Random;
   /** Begin no further kill; what was begun is finished, so that its recovery is seen. */
   readonly enough: AbortSignal;
   /** Drop everything. */
   readonly signal: AbortSignal;
-  readonly onKill: (id: string, leader: boolean) => void;
-  readonly onWhole: (kill: Kill) => void;
+  readonly onKill: (id: string, roles: readonly Role[]) => void;
 }
 
 /**
@@ -41,17 +42,43 @@ export interface KillerSettings {
  * @throws {Error} when the cluster does not recover
  */
 export async function runKiller(settings: KillerSettings): Promise<void> {
-  const { nodes, random, signal } = settings;
+  const { protocol, random, signal } = settings;
   const enough = AbortSignal.any([signal, settings.enough]);
-  while (!enough.aborted) {
-    const leader = await currentLeader(nodes, enough);
-    if (enough.aborted) return;
-    const others = nodes.filter((node) => node !== leader);
-    const other = others[below(random, others.length)] ?? leader;
-    const victim = below(random, 10) < LEADER_KILLS_OF_TEN ? leader : other;
-    await killOnce(settings, victim, victim === leader);
+  const due = new Set<Position>();
+  for (;;) {
+    // This also waits for the last victim to become a member again.
+    const victim = await (protocol === 'chain' ? inChain(settings, due) : inRaft(settings));
+    if (victim === null || enough.aborted) return;
+    settings.outages.onKilled(performance.now(), victim.roles);
+    const gone = victim.node.kill();
+    settings.onKill(victim.node.spec.id, victim.roles);
+    await gone;
+    await recovered(settings);
+    await heal([victim.node], signal);
     await pause(below(random, PAUSE_MS_MAX), enough);
   }
+}
+
+/**
+ * Waits until all nodes are members of the chain of `main`, and agree on it. Null: interrupted.
+ *
+ * @throws {Error} when that takes too long
+ */
+export async function wholeChain(
+  nodes: readonly NodeProcess[],
+  signal: AbortSignal,
+): Promise<ChainView | null> {
+  let views: readonly (ChainView | null)[] = [];
+  await until('all nodes are in the chain', signal, async () => {
+    views = await Promise.all(nodes.map(({ url }) => chainOf({ url, timeoutMs: QUESTION_MS })));
+    return views.every(
+      (view) =>
+        view?.order.length === nodes.length &&
+        view.coordinator !== null &&
+        view.epoch === views[0]?.epoch,
+    );
+  });
+  return signal.aborted ? null : (views[0] ?? null);
 }
 
 /**
@@ -86,20 +113,24 @@ export async function heal(nodes: readonly NodeProcess[], signal: AbortSignal): 
   for (const node of nodes) await healed(node, signal);
 }
 
-async function killOnce(
-  settings: KillerSettings,
-  victim: NodeProcess,
-  leader: boolean,
-): Promise<void> {
-  const killedMs = performance.now();
-  const { id } = victim.spec;
-  if (leader) settings.outages.onLeaderKilled(killedMs);
-  const gone = victim.kill();
-  settings.onKill(id, leader);
-  await gone;
-  await recovered(settings);
-  await heal([victim], settings.signal);
-  settings.onWhole({ id, leader, wholeMs: performance.now() - killedMs });
+async function inRaft({ nodes, random, signal }: KillerSettings): Promise<Victim> {
+  const leader = await currentLeader(nodes, signal);
+  const others = nodes.filter((node) => node !== leader);
+  const other = others[below(random, others.length)] ?? leader;
+  const node = below(random, 10) < LEADER_KILLS_OF_TEN ? leader : other;
+  return { node, roles: node === leader ? ['leader'] : [] };
+}
+
+async function inChain(
+  { nodes, random, signal }: KillerSettings,
+  due: Set<Position>,
+): Promise<Victim | null> {
+  const chain = await wholeChain(nodes, signal);
+  if (chain === null) return null;
+  const id = drawMember(chain, due, random);
+  const node = nodes.find(({ spec }) => spec.id === id);
+  if (node === undefined) throw new Error(`The chain has the unknown member "${id}"`);
+  return { node, roles: positionsOf(id, chain) };
 }
 
 /** Waits until a write succeeds again; at most as long as a recovery may take. */

@@ -11,13 +11,13 @@ test('Outages finds the longest time without an acknowledged write', () => {
 
 test('Outages measures from a kill to the answer of a write sent after it', async () => {
   const outages = new Outages();
-  outages.onLeaderKilled(100);
+  outages.onKilled(100, ['leader']);
   const recovered = outages.recovered();
   outages.onAcknowledged({ sentMs: 99, answeredMs: 101 });
-  assert.deepEqual(outages.failoversMs, []);
+  assert.deepEqual(outages.failoversMs, {});
   outages.onAcknowledged({ sentMs: 150, answeredMs: 180 });
   outages.onAcknowledged({ sentMs: 181, answeredMs: 182 });
-  assert.deepEqual(outages.failoversMs, [80]);
+  assert.deepEqual(outages.failoversMs, { leader: [80] });
   await recovered;
   await outages.recovered();
 });

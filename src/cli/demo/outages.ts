@@ -1,3 +1,11 @@
+import type { Position } from './positions.ts';
+
+/** What a node is whose death makes writes wait. */
+export type Role = 'leader' | Position;
+
+/** Times by the role of the killed node. A kill counts for each of its roles. */
+export type Failovers = Partial<Record<Role, readonly number[]>>;
+
 /** A write that was acknowledged: when it was sent and when the answer came, in milliseconds. */
 export interface AcknowledgedWrite {
   readonly sentMs: number;
@@ -9,7 +17,8 @@ export class Outages {
   #lastMs: number | null = null;
   #longestMs = 0;
   #killedMs: number | null = null;
-  readonly #failoversMs: number[] = [];
+  #roles: readonly Role[] = [];
+  readonly #failoversMs: Partial<Record<Role, number[]>> = {};
   readonly #waiting: (() => void)[] = [];
 
   /** Notes an acknowledged write. */
@@ -20,17 +29,20 @@ export class Outages {
     this.#lastMs = answeredMs;
     // An answer to what was sent before the kill may have been on its way already.
     if (this.#killedMs === null || sentMs < this.#killedMs) return;
-    this.#failoversMs.push(answeredMs - this.#killedMs);
+    for (const role of this.#roles)
+      (this.#failoversMs[role] ??= []).push(answeredMs - this.#killedMs);
     this.#killedMs = null;
     for (const resolve of this.#waiting.splice(0)) resolve();
   }
 
-  /** Notes that the leader was killed. */
-  onLeaderKilled(atMs: number): void {
+  /** Notes a kill. That of a node without a role is ignored. */
+  onKilled(atMs: number, roles: readonly Role[]): void {
+    if (roles.length === 0) return;
+    this.#roles = roles;
     this.#killedMs = atMs;
   }
 
-  /** Resolves when a write that was sent after the leader was killed is acknowledged. */
+  /** Resolves when a write that was sent after the last kill is acknowledged. */
   async recovered(): Promise<void> {
     if (this.#killedMs === null) return;
     const { promise, resolve } = Promise.withResolvers<void>();
@@ -43,8 +55,8 @@ export class Outages {
     return this.#longestMs;
   }
 
-  /** From each kill of a leader to the answer of the first write sent after it. */
-  get failoversMs(): readonly number[] {
+  /** From each kill to the answer of the first write sent after it. */
+  get failoversMs(): Failovers {
     return this.#failoversMs;
   }
 }

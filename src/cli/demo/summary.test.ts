@@ -19,9 +19,8 @@ const sound: Summary = {
   reads: 500,
   violations: [],
   kills: 25,
-  leaderKills: 17,
   longestOutageMs: 412.4,
-  failoversMs: [100, 300, 200],
+  failoversMs: { tail: [500], head: [100, 300, 200] },
   hashes: [
     { id: 'n1', hash: 'abcd', error: null },
     { id: 'n2', hash: 'abcd', error: null },
@@ -64,9 +63,10 @@ lost                         0
 duplicated                   0
 unexpected                   0
 reads                        500 linearizable, 0 wrong
-kills                        25 (17 of the leader)
+kills                        25
 longest write outage         412 ms
-leader killed to next write  median 200 ms, max 300 ms
+head killed                  3, to the next write: median 200 ms, max 300 ms
+tail killed                  1, to the next write: median 500 ms, max 500 ms
 content of n1                abcd
 content of n2                abcd
 

@@ -1,5 +1,5 @@
 import type { Audit } from './ledger.ts';
-import { medianAndMax } from './outages.ts';
+import { type Failovers, medianAndMax } from './outages.ts';
 
 /** One node's content at the end; null when it could not tell. */
 export interface NodeHash {
@@ -18,9 +18,8 @@ export interface Summary {
   /** One line for every read that broke a promise, and every total that is wrong. */
   readonly violations: readonly string[];
   readonly kills: number;
-  readonly leaderKills: number;
   readonly longestOutageMs: number;
-  readonly failoversMs: readonly number[];
+  readonly failoversMs: Failovers;
   readonly hashes: readonly NodeHash[];
 }
 
@@ -40,9 +39,11 @@ export function formatSummary(summary: Summary): string {
   const lines = [
     ...auditLines(summary.audit),
     line('reads', `${summary.reads} linearizable, ${summary.violations.length} wrong`),
-    line('kills', `${summary.kills} (${summary.leaderKills} of the leader)`),
+    line('kills', String(summary.kills)),
     line('longest write outage', ms(summary.longestOutageMs)),
-    line('leader killed to next write', failoverText(summary.failoversMs)),
+    ...Object.entries(summary.failoversMs)
+      .map(([role, timesMs]) => line(`${role} killed`, failoverText(timesMs)))
+      .toSorted(),
     ...summary.hashes.map(({ id, hash, error }) =>
       line(`content of ${id}`, hash ?? `not told: ${error ?? 'no answer'}`),
     ),
@@ -70,7 +71,8 @@ function auditLines(audit: Audit | null): readonly string[] {
 function failoverText(timesMs: readonly number[]): string {
   const times = medianAndMax(timesMs);
   if (times === null) return 'never needed';
-  return `median ${ms(times.medianMs)}, max ${ms(times.maxMs)}`;
+  const { medianMs, maxMs } = times;
+  return `${timesMs.length}, to the next write: median ${ms(medianMs)}, max ${ms(maxMs)}`;
 }
 
 function line(name: string, value: string): string {

@@ -3,7 +3,8 @@ import path from 'node:path';
 import { styleText } from 'node:util';
 
 import { QuorliteError } from '../../base/errors.ts';
-import { isReady, leaderOf } from '../ask.ts';
+import { chainOf, isReady, leaderOf } from '../ask.ts';
+import { setMainProtocol } from '../main-protocol.ts';
 import type { DevOptions } from '../options.ts';
 import { isPortFree } from '../ports.ts';
 import {
@@ -38,13 +39,12 @@ export async function dev(options: DevOptions): Promise<number> {
   const signals = catchSignals(nodes, stop);
   try {
     for (const node of nodes) node.start();
-    const leader = await leaderIsReady(nodes, stop.signal);
-    if (leader !== null) console.log(banner(nodes, leader));
+    await Promise.race([announce(nodes, options, stop.signal), aborted(stop.signal)]);
     await aborted(stop.signal);
-    const survivors = nodes.filter((node) => node.running);
-    await Promise.all(survivors.map(async (node) => node.stop(STOP_MS)));
-    return survivors.length === 0 ? 1 : 0;
+    return nodes.some((node) => node.running) ? 0 : 1;
   } finally {
+    stop.abort();
+    await Promise.all(nodes.map(async (node) => node.stop(STOP_MS)));
     signals[Symbol.dispose]();
   }
 }
@@ -86,28 +86,52 @@ function onExit(exit: NodeExit, nodes: readonly NodeProcess[], stop: AbortContro
   }
 }
 
-/** The leader's id once the cluster serves; null when it was stopped before. */
-async function leaderIsReady(
+/** Waits for the cluster, sets the protocol of `main`, and prints what to try. */
+async function announce(
+  nodes: readonly NodeProcess[],
+  { protocol }: DevOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  let roles = await rolesWhenReady(nodes, signal);
+  if (roles !== null && protocol !== null) {
+    await setMainProtocol(
+      nodes.map(({ url }) => url),
+      protocol,
+    );
+    roles = await rolesWhenReady(nodes, signal);
+  }
+  if (roles !== null) console.log(banner(nodes, roles));
+}
+
+/** Names the leader or the chain once the cluster serves; null when it was stopped before. */
+async function rolesWhenReady(
   nodes: readonly NodeProcess[],
   signal: AbortSignal,
 ): Promise<string | null> {
   while (!signal.aborted) {
     for (const { url } of nodes) {
-      const leader = await leaderOf({ url, timeoutMs: QUESTION_MS });
-      if (leader !== null && (await isReady({ url, timeoutMs: QUESTION_MS }))) return leader;
+      const question = { url, timeoutMs: QUESTION_MS };
+      const leader = await leaderOf(question);
+      if (leader === null || !(await isReady(question))) continue;
+      const chain = await chainOf(question);
+      if (chain === null) return `${leader} leads`;
+      const isWhole = nodes.every(
+        ({ running, spec }) => !running || !chain.joining.includes(spec.id),
+      );
+      if (isWhole) return `the chain is ${chain.order.join(' -> ')}`;
     }
     await pause(POLL_MS, signal);
   }
   return null;
 }
 
-function banner(nodes: readonly NodeProcess[], leader: string): string {
+function banner(nodes: readonly NodeProcess[], roles: string): string {
   const first = nodes[0]?.url ?? '';
   const last = nodes.at(-1)?.url ?? '';
   const json = "-H 'Content-Type: application/json' -d";
   return [
     '',
-    styleText('bold', `The cluster is ready; ${leader} leads. Try:`, { stream: process.stdout }),
+    styleText('bold', `The cluster is ready; ${roles}. Try:`, { stream: process.stdout }),
     '',
     `  curl '${first}/db/execute' ${json} '["CREATE TABLE IF NOT EXISTS city (name TEXT)"]'`,
     `  curl '${first}/db/execute' ${json} '[["INSERT INTO city VALUES (?)", "Oslo"]]'`,

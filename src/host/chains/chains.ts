@@ -75,9 +75,9 @@ export class Chains {
     return records.some(({ layout }) => idsOf(layout?.order ?? []).includes(id));
   }
 
-  /** Whether this node knows a leader of the catalog. Without one it gets no lease. */
-  get hasCoordinator(): boolean {
-    return (this.#cluster?.replica.leadership.leader ?? null) !== null;
+  /** The leader of the catalog, if this node knows one. Without one it gets no lease. */
+  get coordinator(): NodeId | null {
+    return this.#cluster?.replica.leadership.leader ?? null;
   }
 
   /** A group of any protocol was opened. */
@@ -203,7 +203,7 @@ export class Chains {
       reports.set(group, { ...report, isWeak });
       if (report.isRecovering) this.needLease(group);
     }
-    const leader = this.#cluster?.replica.leadership.leader ?? null;
+    const leader = this.coordinator;
     if (this.#coordinator !== null) {
       this.#coordinator.onReports(this.#options.id, reports);
       this.#coordinator.decide();

@@ -1,0 +1,15 @@
+import type { Protocol } from '../base/chain-policy.ts';
+import { connect } from '../client/connect.ts';
+
+/** A conversion copies the database. */
+const CONVERSION_MS = 60_000;
+
+/**
+ * Converts the database `main` of a local cluster, unless it has that protocol already.
+ *
+ * @throws {QuorliteError} when it cannot be converted
+ */
+export async function setMainProtocol(urls: readonly string[], protocol: Protocol): Promise<void> {
+  await using db = connect({ nodes: urls, timeoutMs: CONVERSION_MS });
+  await db.databases.configure('main', { protocol });
+}
