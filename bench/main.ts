@@ -2,6 +2,7 @@
 
 import { writeFileSync } from 'node:fs';
 
+import { CRAQ_HELP, type CraqOptions, parseCraqOptions, runCraq } from './craq/command.ts';
 import { toDocument } from './document.ts';
 import { formatLibrary } from './library.ts';
 import { formatMachine } from './machine.ts';
@@ -20,15 +21,16 @@ const USAGE = 2;
 process.exitCode = await main(process.argv.slice(2));
 
 async function main(args: readonly string[]): Promise<number> {
-  let options: Options | null;
+  const isCraq = args[0] === 'craq';
+  let options: Options | CraqOptions | null;
   try {
-    options = parseOptions(args);
+    options = isCraq ? parseCraqOptions(args.slice(1)) : parseOptions(args);
   } catch (error) {
     console.error(`bench: ${messageOf(error)}; see npm run bench -- --help`);
     return USAGE;
   }
   if (options === null) {
-    process.stdout.write(HELP);
+    process.stdout.write(isCraq ? CRAQ_HELP : HELP);
     return 0;
   }
   const interrupt = new AbortController();
@@ -37,6 +39,7 @@ async function main(args: readonly string[]): Promise<number> {
   const startedMs = performance.now();
   try {
     const signal = AbortSignal.any([interrupt.signal, limit]);
+    if ('parts' in options) return await runCraq(options, signal);
     const outcome = await runBenchmark(options, signal, showProgress);
     showProgress('');
     print(outcome);

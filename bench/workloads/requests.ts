@@ -67,11 +67,13 @@ function transaction(first: number, rows: number): readonly Statement[] {
   return Array.from({ length: rows }, (_, n) => [INSERT_BATCH, ...personOf(first + n)]);
 }
 
-function get(target: Target, path: string): Buffer {
+/** The bytes of a GET request. */
+export function get(target: Target, path: string): Buffer {
   return Buffer.from(`GET ${path} HTTP/1.1\r\nHost: ${target.host}:${target.port}\r\n\r\n`);
 }
 
-function post(target: Target, path: string, statements: readonly Statement[]): Buffer {
+/** The bytes of a POST request with statements. */
+export function post(target: Target, path: string, statements: readonly Statement[]): Buffer {
   const body = JSON.stringify(statements);
   return Buffer.from(
     `POST ${path} HTTP/1.1\r\nHost: ${target.host}:${target.port}\r\n` +

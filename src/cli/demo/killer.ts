@@ -152,7 +152,7 @@ async function healed(node: NodeProcess, signal: AbortSignal): Promise<void> {
 }
 
 /** Asks until the answer is yes, or `signal` fires. */
-async function until(
+export async function until(
   what: string,
   signal: AbortSignal,
   holds: () => Promise<boolean>,

@@ -1,0 +1,63 @@
+import type { Clock } from '../../src/base/clock.ts';
+
+/** A node may catch up on this many messages, for example after it waited for a processor. */
+const CREDIT = 100;
+/** Messages of peers wait, too, once the node is this many messages ahead of its rate. */
+const DEBT = 150;
+
+/**
+ * Limits the messages that a node handles per second. Those of clients and of peers cost the same.
+ *
+ * A node without debt takes all waiting requests in one turn, as a busy event loop does. Messages
+ * of peers go first. Both rules favor protocols that need a round trip per batch of reads. Each
+ * client waits for its answer, and that limits the queues.
+ */
+export class Cap {
+  readonly #clock: Pick<Clock, 'now' | 'after'>;
+  readonly #waiting: Record<'client' | 'peer', (() => void)[]> = { client: [], peer: [] };
+  readonly #isDue = { client: false, peer: false };
+  #costMs = 0;
+  /** The messages so far have used the time up to here. */
+  #busyUntilMs = 0;
+  #unusedMs = 0;
+
+  constructor(clock: Pick<Clock, 'now' | 'after'>) {
+    this.#clock = clock;
+  }
+
+  /** Sets the rate (0: no limit) and drops the credit. Returns the unused time since last time. */
+  reset(perSecond: number): number {
+    this.#dropCredit(0);
+    if (perSecond === 0) this.#busyUntilMs = this.#clock.now();
+    const unusedMs = this.#unusedMs;
+    this.#unusedMs = 0;
+    this.#costMs = perSecond === 0 ? 0 : 1000 / perSecond;
+    return unusedMs;
+  }
+
+  /** Calls `handle` when the rate allows it. Messages of one source keep their order. */
+  take(source: 'client' | 'peer', handle: () => void): void {
+    this.#waiting[source].push(handle);
+    if (!this.#isDue[source]) this.#release(source);
+  }
+
+  #release(source: 'client' | 'peer'): void {
+    this.#dropCredit(CREDIT * this.#costMs);
+    const waitMs =
+      this.#busyUntilMs - this.#clock.now() - (source === 'peer' ? DEBT * this.#costMs : 0);
+    this.#isDue[source] = waitMs > 0;
+    if (waitMs > 0) {
+      this.#clock.after(Math.ceil(waitMs), () => this.#release(source));
+      return;
+    }
+    const turn = this.#waiting[source].splice(0);
+    this.#busyUntilMs += turn.length * this.#costMs;
+    for (const handle of turn) handle();
+  }
+
+  #dropCredit(keptMs: number): void {
+    const untilMs = Math.max(this.#busyUntilMs, this.#clock.now() - keptMs);
+    this.#unusedMs += untilMs - this.#busyUntilMs;
+    this.#busyUntilMs = untilMs;
+  }
+}

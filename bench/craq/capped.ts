@@ -1,0 +1,159 @@
+// The paper: Terrace and Freedman, "Object Storage on CRAQ", USENIX ATC 2009, section 6.
+
+import { formatRate, formatTable } from '../table.ts';
+import { plot } from './plot.ts';
+import { LENGTHS, MODES, type Part, type Run, type Sample, sum } from './run.ts';
+import { itemAt } from './testbed.ts';
+
+const PAPER_RATIOS = [2.91, 4.84, 6.75];
+const WANTED_RATIOS = [2.8, 4.7, 6.5];
+const WRITE_PERCENTS = [0, 5];
+const MIX_PERCENTS = [0, 5, 20, 50];
+const CHAIN_MODES = ['CRAQ', 'tail only'] as const;
+
+/** The rows of a table of reads. */
+export const ROWS: readonly Pick<Run, 'length' | 'writePercent'>[] = WRITE_PERCENTS.flatMap(
+  (writePercent) => LENGTHS.map((length) => ({ length, writePercent })),
+);
+
+/** Reads by length and mode, on capped nodes. */
+export const reads: Part = {
+  runs: ROWS.flatMap((row) => MODES.map((mode) => ({ ...row, mode, isCapped: true }))),
+  report(results) {
+    const capped = (run: Partial<Run>): Sample => results({ ...run, isCapped: true });
+    const ratio = (run: Partial<Run>): number =>
+      capped(run).reads.perSecond / capped({ ...run, mode: 'tail only' }).reads.perSecond;
+    const verdicts = LENGTHS.map((length, at) => {
+      const wanted = itemAt(WANTED_RATIOS, at);
+      if (CHAIN_MODES.some((mode) => capped({ length, mode }).isDisturbed))
+        return `${wanted}: unknown`;
+      return `${wanted}: ${ratio({ length }) >= wanted ? 'met' : 'missed'}`;
+    });
+    const rates = formatTable(
+      ['reads/s', ...MODES, 'CRAQ / tail only', 'paper', 'wanted'],
+      ROWS.map((row, at) => [
+        nameOf(row),
+        ...MODES.map((mode) => formatReads(capped({ ...row, mode }))),
+        ratio(row).toFixed(2),
+        String(PAPER_RATIOS[at] ?? '-'),
+        verdicts[at] ?? '-',
+      ]),
+    );
+    const messages = formatTable(
+      ['peer messages per read', ...MODES, 'CRAQ: tail questions per read', 'CRAQ: dirty'],
+      ROWS.map((row) => [
+        nameOf(row),
+        ...MODES.map((mode) => peerMessagesPerRead(capped({ ...row, mode })).toFixed(3)),
+        capped(row).questionsPerRead.toFixed(3),
+        percent(capped(row).dirtyShare),
+      ]),
+    );
+    const panels = WRITE_PERCENTS.map((writePercent) => ({
+      title: `Reads as a multiple of tail only, ${writePercent} % writes`,
+      xLabel: 'nodes',
+      xs: LENGTHS,
+      series: [
+        ...MODES.map((mode) => ({
+          name: mode,
+          values: LENGTHS.map((length) => ratio({ length, mode, writePercent })),
+        })),
+        ...(writePercent === 0 ? [{ name: 'CRAQ in the paper', values: PAPER_RATIOS }] : []),
+      ],
+    }));
+    const misses = verdicts.filter((one) => !one.endsWith('met')).map((one) => `read ratio ${one}`);
+    return { text: `${rates}\n\n${messages}`, plot: plot(panels), misses };
+  },
+};
+
+/** Clean and dirty reads of three nodes, by the share of writes. */
+export const mix: Part = {
+  runs: MIX_PERCENTS.flatMap((writePercent) => [
+    { writePercent },
+    ...CHAIN_MODES.map((mode) => ({ mode, writePercent, isCapped: true })),
+  ]),
+  report(results) {
+    const rows = MIX_PERCENTS.map((writePercent) => ({
+      name: `${writePercent} %`,
+      craq: results({ writePercent, isCapped: true }),
+      tail: results({ writePercent, isCapped: true, mode: 'tail only' }),
+      uncapped: results({ writePercent }),
+    }));
+    const text = formatTable(
+      [
+        'writes',
+        'CRAQ reads/s',
+        'tail only',
+        'dirty',
+        'questions per read',
+        'uncapped: dirty',
+        'dirty reads per question',
+      ],
+      [
+        ...rows.map(({ name, craq, tail, uncapped: { dirtyShare, questionsPerRead } }) => [
+          name,
+          formatReads(craq),
+          formatReads(tail),
+          percent(craq.dirtyShare),
+          craq.questionsPerRead.toFixed(3),
+          percent(dirtyShare),
+          questionsPerRead === 0 ? '-' : (dirtyShare / questionsPerRead).toFixed(1),
+        ]),
+        ['paper, none', '59.9k', '20.6k', '0 %', '0', '-', '-'],
+        ['paper, most', '39.9k', '20.4k', '62 %', '0.62', '-', '1.0'],
+      ],
+    );
+    const share = (sample: Sample): number =>
+      (100 * sample.reads.perSecond) / itemAt(rows, 0).craq.reads.perSecond;
+    const ours = [
+      { name: 'CRAQ', values: rows.map(({ craq }) => share(craq)) },
+      { name: 'tail only', values: rows.map(({ tail }) => share(tail)) },
+      {
+        name: 'CRAQ, clean reads',
+        values: rows.map(({ craq }) => share(craq) * (1 - craq.dirtyShare)),
+      },
+    ];
+    const paper = [
+      { name: 'CRAQ', values: [100, 66.6] },
+      { name: 'tail only', values: [34.3, 34.1] },
+      { name: 'CRAQ, clean reads', values: [100, 25.4] },
+    ];
+    return {
+      text,
+      plot: plot([
+        {
+          title: 'Reads, % of CRAQ without writes',
+          xLabel: 'writes, % of requests',
+          xs: MIX_PERCENTS,
+          series: ours,
+        },
+        {
+          title: 'The same in the paper (end points only)',
+          xLabel: 'writes per second',
+          xs: [0, 250],
+          series: paper,
+        },
+      ]),
+    };
+  },
+};
+
+/** The first cell of one of `ROWS`. */
+export function nameOf({ length, writePercent }: (typeof ROWS)[number]): string {
+  return `${length} nodes, ${writePercent} % writes`;
+}
+
+/** A share as text. */
+export function percent(share: number): string {
+  return `${Math.round(100 * share)} %`;
+}
+
+function formatReads(sample: Sample): string {
+  return formatRate(sample.reads.perSecond) + (sample.isDisturbed ? ' †' : '');
+}
+
+function peerMessagesPerRead({ nodes }: Sample): number {
+  return (
+    sum(nodes, ({ messages }) => messages.log + messages.control) /
+    sum(nodes, ({ messages }) => messages.read)
+  );
+}

@@ -1,0 +1,112 @@
+// npm run bench -- craq: the evaluation of the CRAQ paper. docs/craq.md describes the method.
+
+import { mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { parseArgs } from 'node:util';
+
+import { describeMachine, formatMachine } from '../machine.ts';
+import { mix, reads } from './capped.ts';
+import { uncapped } from './model.ts';
+import { recovery } from './recovery.ts';
+import type { Part, Section } from './run.ts';
+import { survey } from './survey.ts';
+import { latency, writes } from './writes.ts';
+
+const PARTS: Readonly<Record<string, Part>> = { reads, mix, uncapped, writes, latency };
+const NAMES = [...Object.keys(PARTS), 'recovery'];
+const DOCS = path.join(import.meta.dirname, '../../docs');
+const CAP = 200;
+/** Below this, a measurement has too few batches. */
+const CAP_MIN = 100;
+/** Below this cap, timers slow down too: heartbeats and leases keep their share of the cap. */
+const REAL_TIME_CAP = 1000;
+
+/** What `craq --help` prints. */
+export const CRAQ_HELP: string = `npm run bench -- craq [options]
+
+  --parts LIST  of ${NAMES.join(', ')} (all)
+  --cap N       messages that a capped node handles per second (${CAP}); below ${REAL_TIME_CAP},
+                its timers are slower in proportion
+  --write       replace the tables and plots of these parts in docs/craq.md
+  --assert      exit with 1 when a target is missed, or the machine was too busy to tell
+`;
+
+/** The command line, complete. */
+export interface CraqOptions {
+  readonly parts: readonly string[];
+  readonly cap: number;
+  readonly write: boolean;
+  readonly assert: boolean;
+}
+
+/** Reads the command line; null when it asks for help. @throws {Error} when it is malformed */
+export function parseCraqOptions(args: readonly string[]): CraqOptions | null {
+  const flag = { type: 'boolean', default: false } as const;
+  const { values } = parseArgs({
+    args: [...args],
+    options: {
+      help: flag,
+      write: flag,
+      assert: flag,
+      parts: { type: 'string' },
+      cap: { type: 'string' },
+    },
+  });
+  if (values.help) return null;
+  const parts = values.parts?.split(',') ?? NAMES;
+  if (parts.some((part) => !NAMES.includes(part)))
+    throw new Error(`Cannot use --parts ${values.parts}: choose from ${NAMES.join(', ')}`);
+  const cap = Number(values.cap ?? CAP);
+  if (!Number.isInteger(cap) || cap < CAP_MIN)
+    throw new Error(`Cannot use --cap ${values.cap}: give a whole number from ${CAP_MIN} on`);
+  return { ...values, parts, cap };
+}
+
+/** Measures and prints; resolves with the exit code. */
+export async function runCraq(options: CraqOptions, signal: AbortSignal): Promise<number> {
+  using folder = mkdtempDisposableSync(path.join(tmpdir(), 'quorlite-bench-'));
+  process.env['NODE_COMPILE_CACHE'] ??= path.join(folder.path, 'code');
+  const { parts, cap } = options;
+  const context = {
+    cap,
+    slowdown: Math.max(1, REAL_TIME_CAP / cap),
+    signal,
+    directory: folder.path,
+  };
+  const machine = describeMachine(folder.path);
+  console.log(formatMachine(machine));
+  const conditions =
+    `${machine.processors}, Node ${machine.node}, sync ${machine.syncP50Ms.toFixed(2)} ms, ` +
+    `load average ${machine.load.toFixed(1)} at the start, \`--cap ${cap}\`.`;
+  const runs = parts.flatMap((name) => PARTS[name]?.runs ?? []);
+  const results = await survey(runs, context);
+  const misses: string[] = [];
+  for (const name of parts) {
+    const section = PARTS[name]?.report(results) ?? (await recovery(context));
+    console.log(`\n${section.text}`);
+    misses.push(...(section.misses ?? []));
+    if (options.write)
+      publish(name, { ...section, text: `${section.text}\n\n<sub>${conditions}</sub>` });
+  }
+  if (runs.some((run) => results(run).isDisturbed))
+    console.log('\n† The machine was the limit, not the cap. Stop other work, or lower --cap.');
+  for (const miss of misses) console.error(`NOT MET: ${miss}`);
+  console.log(`\n${process.uptime().toFixed(0)} s`);
+  return options.assert && misses.length > 0 ? 1 : 0;
+}
+
+function publish(name: string, { text, plot }: Section): void {
+  const file = path.join(DOCS, 'craq.md');
+  const page = readFileSync(file, 'utf8');
+  const place = new RegExp(`(?<=<!-- ${name} -->\n).*?(?=<!-- end -->)`, 's');
+  if (!place.test(page)) throw new Error(`Cannot update ${file}: it lacks <!-- ${name} -->`);
+  const image = `plots/craq-${name}.svg`;
+  mkdirSync(path.join(DOCS, 'plots'), { recursive: true });
+  if (plot !== undefined) writeFileSync(path.join(DOCS, image), plot);
+  const link = plot === undefined ? '' : `![Plot: ${name}](${image})\n\n`;
+  writeFileSync(
+    file,
+    page.replace(place, () => `\n${link}${text}\n\n`),
+  );
+}

@@ -1,0 +1,80 @@
+import { formatRate, formatTable } from '../table.ts';
+import { nameOf, percent, ROWS } from './capped.ts';
+import type { Messages } from './node-process.ts';
+import { MODES, type Part, type Results, type Sample, sum } from './run.ts';
+import { itemAt } from './testbed.ts';
+
+const KINDS = ['read', 'write', 'log', 'control'] as const;
+
+/** Reads without a cap, and what the cost model predicts for nodes with a processor each. */
+export const uncapped: Part = {
+  runs: [{ writePercent: 100 }, ...ROWS.flatMap((row) => MODES.map((mode) => ({ ...row, mode })))],
+  report(results) {
+    const costs = calibrate(results);
+    const rows = ROWS.map((row) => ({
+      name: nameOf(row),
+      samples: MODES.map((mode) => results({ ...row, mode })),
+    }));
+    const measured = formatTable(
+      ['reads/s (processors used)', ...MODES],
+      rows.map(({ name, samples }) => [
+        name,
+        ...samples.map(
+          ({ reads, nodes, seconds }) =>
+            `${formatRate(reads.perSecond)} (${(cpuOf(nodes) / seconds / 1e6).toFixed(1)})`,
+        ),
+      ]),
+    );
+    const predicted = formatTable(
+      ['model, reads/s', ...MODES, 'CRAQ / tail only', 'CPU explained'],
+      rows.map(({ name, samples }) => {
+        const rates = samples.map(({ nodes }) => predictReads(nodes, costs));
+        const all = samples.flatMap(({ nodes }) => nodes);
+        const explained = sum(all, ({ messages }) => costOf(messages, costs)) / cpuOf(all);
+        return [
+          name,
+          ...rates.map(formatRate),
+          (itemAt(rates, 0) / itemAt(rates, 1)).toFixed(2),
+          percent(explained),
+        ];
+      }),
+    );
+    const prices = KINDS.map((kind) => `${kind} ${costs[kind].toFixed(0)} µs`).join(', ');
+    return { text: `${measured}\n\nCPU time per message: ${prices}.\n\n${predicted}` };
+  },
+};
+
+/** Reads per second at which the busiest node uses one processor, if reads are spread evenly. */
+export function predictReads(
+  nodes: readonly Pick<Sample['nodes'][number], 'messages' | 'isReader'>[],
+  costs: Messages,
+): number {
+  const reads = sum(nodes, ({ messages }) => messages.read);
+  const each = reads / nodes.filter(({ isReader }) => isReader).length;
+  const times = nodes.map(({ messages, isReader }) =>
+    costOf({ ...messages, read: isReader ? each : 0 }, costs),
+  );
+  return (1e6 * reads) / Math.max(...times);
+}
+
+/** Microseconds per message: each from nodes that handle mainly that kind, less the known kinds. */
+function calibrate(results: Results): Messages {
+  const costs = { read: 0, write: 0, log: 0, control: 0 };
+  const solve = (kind: keyof Messages, nodes: Sample['nodes']): void => {
+    const rest = cpuOf(nodes) - sum(nodes, ({ messages }) => costOf(messages, costs));
+    costs[kind] = Math.max(0, rest) / sum(nodes, ({ messages }) => messages[kind]);
+  };
+  solve('control', results({ mode: 'Raft, leader' }).nodes.slice(1));
+  solve('read', results({}).nodes);
+  solve('log', results({ mode: 'tail only', writePercent: 5 }).nodes.slice(1, 2));
+  solve('write', results({ writePercent: 100 }).nodes.slice(0, 1));
+  return costs;
+}
+
+function costOf(messages: Messages, costs: Messages): number {
+  return sum(KINDS, (kind) => messages[kind] * costs[kind]);
+}
+
+function cpuOf(nodes: Sample['nodes']): number {
+  return sum(nodes, ({ cpuMicroseconds }) => cpuMicroseconds);
+}

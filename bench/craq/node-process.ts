@@ -1,0 +1,74 @@
+// `quorlite serve`, with a cap and counters in front of its HTTP router and behind its transport.
+
+import { run } from '../../src/cli/run.ts';
+import { SystemClock } from '../../src/host/system.ts';
+import { TcpTransport } from '../../src/peer/tcp.ts';
+import type { Packet } from '../../src/peer/transport.ts';
+import { TOPIC } from '../../src/replica/topics.ts';
+import { Router } from '../../src/serve/http/router.ts';
+import { Cap } from './cap.ts';
+
+/** Start with these arguments; or set the cap, and answer with the `Usage` since the last time. */
+export type Order = { readonly args: readonly string[] } | { readonly cap: number };
+
+/** By kind of message: two from clients, and from peers those that carry the log and the others. */
+export type Messages = Record<'read' | 'write' | 'log' | 'control', number>;
+
+/** What a node did in some time. */
+export interface Usage {
+  readonly messages: Messages;
+  readonly cpuMicroseconds: number;
+  /** The share of its cap that it used. */
+  readonly busy: number;
+}
+
+const cap = new Cap(new SystemClock());
+let period = newPeriod();
+
+const handle = Reflect.get(Router.prototype, 'handle');
+Router.prototype.handle = function (exchange) {
+  period.messages[exchange.method === 'GET' ? 'read' : 'write']++;
+  cap.take('client', () => handle.call(this, exchange));
+};
+
+const start = Reflect.get(TcpTransport.prototype, 'start');
+TcpTransport.prototype.start = function (events) {
+  return start.call(this, {
+    onPacket(from, packet) {
+      period.messages[carriesLog(packet) ? 'log' : 'control']++;
+      cap.take('peer', () => events.onPacket(from, packet));
+    },
+    // These must not overtake packets.
+    onConnected: (peer) => cap.take('peer', () => events.onConnected(peer)),
+    onDisconnected: (peer) => cap.take('peer', () => events.onDisconnected(peer)),
+    admit: (peer) => events.admit(peer),
+    onRefused: (address, reason) => events.onRefused(address, reason),
+  });
+};
+
+// Standard output is for the tables.
+console.log = () => {};
+process.once('disconnect', () => process.kill(process.pid, 'SIGKILL'));
+process.on('message', (order: Order) => {
+  // The node itself answers the first order, once it listens.
+  if ('args' in order) void run(order.args).then((code) => process.exit(code));
+  else process.send?.(endPeriod(order.cap));
+});
+
+function newPeriod() {
+  const messages: Messages = { read: 0, write: 0, log: 0, control: 0 };
+  return { messages, sinceMs: performance.now(), cpu: process.cpuUsage() };
+}
+
+function endPeriod(nextCap: number): Usage {
+  const { messages, sinceMs, cpu } = period;
+  const { user, system } = process.cpuUsage(cpu);
+  period = newPeriod();
+  const busy = 1 - cap.reset(nextCap) / (period.sinceMs - sinceMs);
+  return { messages, cpuMicroseconds: user + system, busy };
+}
+
+function carriesLog(packet: Packet): boolean {
+  if (packet.kind === 'raft') return packet.message.kind === 'append';
+  return packet.kind === 'note' && packet.topic === TOPIC.chainEntries;
+}

@@ -1,0 +1,9 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { longestGapMs } from './recovery.ts';
+
+test('longestGapMs() sees past a late answer, and counts an outage that does not end', () => {
+  assert.equal(longestGapMs([-1900, 2, 702, 1200, 1700]), 700);
+  assert.equal(longestGapMs([-5, 2]), 1998);
+});

@@ -1,0 +1,73 @@
+import type { NodeSpec } from '../../src/cli/processes.ts';
+import { measure } from './measure.ts';
+import { complete, type Results, type Run, type Sample } from './run.ts';
+import { type Context, itemAt, Testbed } from './testbed.ts';
+
+const CAPPED_MS = 3000;
+const UNCAPPED_MS = 1000;
+/** Per node, until its code is compiled. */
+const SETTLE_MS = 1000;
+/** Of disturbed measurements, per cluster. */
+const REPEATS_MAX = 2;
+
+/** Measures each different run once, with as few clusters as possible. */
+export async function survey(wanted: readonly Partial<Run>[], context: Context): Promise<Results> {
+  const runs = [...new Map(wanted.map((run) => [keyOf(run), complete(run)])).values()];
+  const samples = new Map<string, Sample>();
+  // Chains on slow disks share a cluster, since they measure only latency.
+  const clusters = Map.groupBy(runs, ({ length, syncDelayMs }) =>
+    syncDelayMs > 0 ? `disks that are ${syncDelayMs} ms slower` : `${length} nodes`,
+  );
+  for (const [name, group] of clusters) {
+    console.error(`${group.length} measurements on ${name}`);
+    for await (const [run, sample] of onCluster(group, context)) samples.set(keyOf(run), sample);
+  }
+  return (run) => {
+    const sample = samples.get(keyOf(run));
+    if (sample === undefined) throw new Error(`${keyOf(run)} was not measured`);
+    return sample;
+  };
+}
+
+async function* onCluster(runs: readonly Run[], context: Context): AsyncGenerator<[Run, Sample]> {
+  const size = Math.max(...runs.map(({ length }) => length));
+  const { syncDelayMs } = itemAt(runs, 0);
+  await using testbed = await Testbed.make({ size, syncDelayMs }, context);
+  await testbed.start();
+  // The coordinator is the head. So it is neither the tail nor Raft's leader, and takes nothing
+  // from the cap of a baseline that reads at one node.
+  let nodes = await testbed.coordinatorFirst();
+  await testbed.useChain(nodes);
+  const arrange = async (run: Run): Promise<readonly NodeSpec[]> => {
+    if (isRaft(run)) {
+      await testbed.useRaft(itemAt(nodes, -1));
+      return nodes.toReversed();
+    }
+    nodes = await testbed.coordinatorFirst();
+    await testbed.useChain(nodes.slice(0, run.length));
+    return nodes.slice(0, run.length);
+  };
+  let repeats = 0;
+  for (const stage of [runs.filter((run) => !isRaft(run)), runs.filter(isRaft)]) {
+    // Capped runs come first: they depend least on compiled code.
+    for (const [at, run] of stage
+      .toSorted((a, b) => Number(b.isCapped) - Number(a.isCapped))
+      .entries()) {
+      const members = await arrange(run);
+      const settleMs = SETTLE_MS * (isRaft(run) || syncDelayMs > 0 ? 1 : size);
+      if (at === 0) await measure(testbed, members, complete({ writePercent: 5 }), settleMs);
+      let sample = await measure(testbed, members, run, run.isCapped ? CAPPED_MS : UNCAPPED_MS);
+      while (sample.isDisturbed && repeats++ < REPEATS_MAX)
+        sample = await measure(testbed, members, run, CAPPED_MS);
+      yield [run, sample];
+    }
+  }
+}
+
+function isRaft({ mode }: Run): boolean {
+  return mode.startsWith('Raft');
+}
+
+function keyOf(run: Partial<Run>): string {
+  return JSON.stringify(complete(run));
+}
