@@ -6,9 +6,10 @@ import { quorumValue } from './quorum.ts';
 import type { Leader, State } from './state.ts';
 
 /**
- * Commits what a quorum has, if it is of this term: an entry of an earlier term may be on a
- * majority and still be overwritten (Raft §5.4.2, figure 8); it commits with the first of ours.
- * The leader counts itself to where its own disk is (thesis 10.2.1), so it may commit before that.
+ * Commits the highest index that a quorum has stored, if its entry is from the current term. An
+ * entry from an earlier term can be overwritten even when a majority has it (Raft §5.4.2, figure
+ * 8), so it commits only with this leader's first entry. The leader counts itself only up to its
+ * durable index (thesis 10.2.1); followers can form a quorum without it.
  */
 export function maybeCommit(state: State, leader: Leader): void {
   const countedOf = (id: NodeId): Index => {
@@ -24,12 +25,12 @@ export function maybeCommit(state: State, leader: Leader): void {
   }
 }
 
-/** Whether this leader knows everything that is committed (thesis 6.4). */
+/** Whether the leader has committed an entry in its own term (thesis 6.4). */
 export function committedInTerm(state: State, leader: Leader): boolean {
   return state.commit >= leader.firstOwn;
 }
 
-/** The entries up to `index` are committed. */
+/** Advances the commit index to `index`. */
 export function commitTo(state: State, index: Index): void {
   assert(
     index <= state.log.last,

@@ -41,7 +41,7 @@ test('changeConfig() changes one voter directly', () => {
   );
 });
 
-test('changeConfig() goes through a joint configuration for more', () => {
+test('changeConfig() uses a joint configuration to change several voters', () => {
   const joint = changed(
     THREE,
     { kind: 'promote', id: 'n4' },
@@ -59,7 +59,7 @@ test('changeConfig() goes through a joint configuration for more', () => {
   assert.deepEqual(new Set(left.members.map(({ id }) => id)), new Set(['n1', 'n3', 'n4']));
 });
 
-test('M7: learners stay learners through changes of others', () => {
+test('M7: learners remain learners when other members change', () => {
   const direct = changed(THREE, { kind: 'remove', id: 'n3' });
   assert.deepEqual(direct.learners, ['n4']);
   const joint = changed(THREE, { kind: 'remove', id: 'n3' }, { kind: 'remove', id: 'n2' });
@@ -67,13 +67,13 @@ test('M7: learners stay learners through changes of others', () => {
   assert.deepEqual(leaveJoint(joint).learners, ['n4']);
 });
 
-test('M9: a new node counts for nothing until it is promoted', () => {
+test('M9: a new node is not a voter until it is promoted', () => {
   const grown = changed(THREE, { kind: 'add-learner', member: memberOf('n5') });
   assert.deepEqual(grown.voters, THREE.voters);
   assert.match(refusal(THREE, { kind: 'promote', id: 'n5' }), /n5 is not a learner/);
 });
 
-test('M10: an id is not used again by another data directory', () => {
+test('M10: a member id cannot be reused with another data directory', () => {
   const stranger = { kind: 'add-learner', member: memberOf('n2', 'other') } as const;
   assert.match(refusal(THREE, stranger), /another data directory/);
   assert.match(refusal(THREE, { kind: 'remove', id: 'n2' }, stranger), /named twice/);
@@ -82,13 +82,13 @@ test('M10: an id is not used again by another data directory', () => {
   assert.match(refusal(THREE, { kind: 'add-learner', member: memberOf('n2') }), /already/);
 });
 
-test('M12: the last voter cannot go', () => {
+test('M12: the last voter cannot be removed', () => {
   const steps = THREE.voters.map((id): ConfigStep => ({ kind: 'remove', id }));
   assert.match(refusal(THREE, ...steps), /no voter/);
   assert.match(refusal(configOf(['n1']), { kind: 'demote', id: 'n1' }), /no voter/);
 });
 
-test('each majority has a node with data: there is one witness at most, and never alone', () => {
+test('a configuration has at most one witness, and at least one voter with data', () => {
   const witness = { ...memberOf('w'), role: 'witness' as const };
   const config = changed(
     changed(configOf(['n1', 'n2']), { kind: 'add-learner', member: witness }),
@@ -109,7 +109,7 @@ test('each majority has a node with data: there is one witness at most, and neve
   assert.match(refusal(config, update), /w joined as witness/);
 });
 
-test('changeConfig() refuses what makes no sense', () => {
+test('changeConfig() rejects invalid changes', () => {
   assert.match(refusal(THREE), /no steps/);
   assert.match(refusal(THREE, { kind: 'remove', id: 'n9' }), /not a member/);
   assert.match(refusal(THREE, { kind: 'demote', id: 'n4' }), /not a voter/);
@@ -154,7 +154,7 @@ function checkSound(config: Config): void {
   assert.equal(config.members.length, participants(config).size);
 }
 
-/** Every majority of the old voters meets every quorum of the new configuration. */
+/** Checks that every majority of the old voters overlaps every quorum of the new configuration. */
 function checkOverlap(before: Config, after: Config): void {
   if (after.votersOutgoing.length > 0) {
     assert.deepEqual(new Set(after.votersOutgoing), new Set(before.voters));

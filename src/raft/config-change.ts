@@ -2,24 +2,24 @@ import type { NodeId } from '../base/ids.ts';
 import type { Config, ConfigChange, ConfigStep, Member } from './config.ts';
 import { isJoint } from './quorum.ts';
 
-/** The configuration a change leads to first, or why it is impossible. */
+/** The next configuration after a change, or the reason why the change is invalid. */
 export type ChangeOutcome =
   | { readonly ok: true; readonly config: Config }
   | { readonly ok: false; readonly text: string };
 
 /**
- * The next configuration. One voter more or less is safe in one step, since old and new majorities
- * overlap (thesis 4.1); everything else goes through a joint configuration (thesis 4.3), which the
- * leader leaves by itself. `config` must not be joint.
+ * Computes the next configuration. Adding or removing one voter is safe in one step, because the
+ * old and new majorities overlap (thesis 4.1). Larger changes go through a joint configuration
+ * (thesis 4.3), which the leader leaves automatically. `config` must not be joint.
  */
 export function changeConfig(config: Config, change: ConfigChange): ChangeOutcome {
-  if (isJoint(config)) return refuse('a joint configuration is in force');
+  if (isJoint(config)) return refuse('a joint configuration is still in effect');
   if (change.steps.length === 0) return refuse('no steps');
   const draft = new Draft(config);
   const seen = new Set<NodeId>();
   for (const step of change.steps) {
     const id = stepId(step);
-    // Removing and adding one id in a change would reuse it; two wishes for one id contradict.
+    // Two steps for one id would either conflict or reuse the id (remove, then add).
     if (seen.has(id)) return refuse(`${id} is named twice`);
     seen.add(id);
     const text = draft.take(step);
@@ -33,7 +33,7 @@ export function changeConfig(config: Config, change: ConfigChange): ChangeOutcom
   return { ok: true, config: moved > 1 ? joint(config, draft) : draft.config() };
 }
 
-/** The configuration after a joint one. */
+/** Returns the final configuration that follows a joint configuration. */
 export function leaveJoint(config: Config): Config {
   const learners = [...config.learners, ...config.learnersNext];
   return {
@@ -46,7 +46,7 @@ export function leaveJoint(config: Config): Config {
   };
 }
 
-/** Both halves: members of the old one stay until the joint configuration is left. */
+/** Builds a joint configuration. Outgoing voters remain members until it ends. */
 function joint(config: Config, draft: Draft): Config {
   const { voters, learners, members } = draft.config();
   const outgoing = new Set(config.voters);
@@ -61,7 +61,7 @@ function joint(config: Config, draft: Draft): Config {
   };
 }
 
-/** A configuration in the making. */
+/** A mutable configuration to which the steps of a change are applied. */
 class Draft {
   readonly voters: Set<NodeId>;
   readonly #learners: Set<NodeId>;
@@ -85,8 +85,8 @@ class Draft {
   }
 
   /**
-   * What is wrong with it; null when nothing is. Each majority must have a node with data: with two
-   * witnesses, what is committed could be on them alone.
+   * Returns why the draft is invalid, or null if it is valid. Every majority must include a node
+   * with data: with two witnesses, a committed entry could exist on witnesses only.
    */
   problem(): string | null {
     const members = [...this.#members.values()];
@@ -98,7 +98,7 @@ class Draft {
     return isLeft ? null : 'no voter with data would be left';
   }
 
-  /** Takes one wish; returns why it cannot be granted, or null. */
+  /** Applies one step. Returns an error message, or null on success. */
   take(step: ConfigStep): string | null {
     switch (step.kind) {
       case 'add-learner':

@@ -21,7 +21,7 @@ const config: fc.Arbitrary<Config> = fc
     members,
   }));
 
-test('decodeConfig() gives back what encodeConfig() got', () => {
+test('decodeConfig() reverses encodeConfig()', () => {
   fc.assert(
     fc.property(config, (original) => {
       assert.deepEqual(decodeConfig(encodeConfig(original)), original);
@@ -29,7 +29,7 @@ test('decodeConfig() gives back what encodeConfig() got', () => {
   );
 });
 
-test('decodeConfig() refuses what is cut short, and anything else, without throwing', () => {
+test('decodeConfig() rejects truncated or malformed input without throwing', () => {
   const bytes = encodeConfig(configOf(['n1', 'n2'], ['n3']));
   for (let length = 0; length < bytes.length; length++) {
     assert.equal(decodeConfig(bytes.slice(0, length)), null);
@@ -50,7 +50,7 @@ test('decodeConfig() skips fields of newer nodes, in a member and after all of t
   assert.deepEqual(decodeConfig(fromHex(newer)), config);
 });
 
-test('a member has a role and a zone when it is no plain voter', () => {
+test('role and zone are encoded only if they differ from the defaults', () => {
   const config = configOf(['a'], ['b']);
   const [a, b] = config.members;
   assert.ok(a !== undefined && b !== undefined);
@@ -67,7 +67,7 @@ test('a member has a role and a zone when it is no plain voter', () => {
   assert.equal(decodeConfig(fromHex(later))?.members[1]?.role, 'replica', 'it never votes');
 });
 
-test('the bytes of a configuration stay what they are', () => {
+test('encodeConfig() writes the golden bytes', () => {
   assert.equal(toHex(encodeConfig(EMPTY_CONFIG)), '01000000000000');
   assert.equal(
     toHex(encodeConfig(configOf(['a'], ['b']))),

@@ -3,18 +3,18 @@ import type { MemberRole } from '../base/role.ts';
 import { type Config, type Member, PLAIN_ROLE } from './config.ts';
 
 /**
- * Version of the bytes below; a reader refuses every other one. New fields need none: they go to
- * the end of the configuration or of a member, where nodes that do not know them skip them.
+ * Version of the encoding; the decoder rejects other versions. New fields need no new version: they
+ * are appended to the configuration or to a member, where older nodes skip them.
  */
 const CONFIG_FORMAT = 1;
 
-/** The numbers of the roles. */
+/** A role is encoded as its index in this list. */
 const MEMBER_ROLES: readonly MemberRole[] = ['voter', 'replica', 'standby', 'witness', 'leaving'];
 
-/** No member set is near this; it keeps a hostile length from allocating. */
+/** Maximum length of a decoded list, so that malicious input cannot exhaust memory. */
 const NAMES_MAX = 10_000;
 
-/** A group nobody belongs to yet: what a node that waits to be added starts with. */
+/** A configuration without members. A node uses it until it is added to a group. */
 export const EMPTY_CONFIG: Config = {
   voters: [],
   votersOutgoing: [],
@@ -25,8 +25,7 @@ export const EMPTY_CONFIG: Config = {
 };
 
 /**
- * The bytes of a configuration wherever it is written: in entries, marks of the journal, and beside
- * snapshots (docs/formats.md).
+ * Encodes a configuration for log entries, journal marks and snapshot metadata (docs/formats.md).
  */
 export function encodeConfig(config: Config): Uint8Array {
   const writer = new ByteWriter().u8(CONFIG_FORMAT);
@@ -45,7 +44,7 @@ export function encodeConfig(config: Config): Uint8Array {
   return writer.copy();
 }
 
-/** The configuration of `bytes`; null when they are not one, or of another format. */
+/** Decodes a configuration. Returns null if it is malformed or has another format version. */
 export function decodeConfig(bytes: Uint8Array): Config | null {
   const reader = new ByteReader(bytes);
   if (reader.u8() !== CONFIG_FORMAT) return null;
@@ -84,13 +83,13 @@ function readMembers(reader: ByteReader): Member[] {
   });
 }
 
-/** The fields of a member that came later; older nodes write the same for a voter. */
+/** Writes a member's role and zone. Omits both for a voter without a zone, as older nodes do. */
 export function writeRole(writer: ByteWriter, { role, zone }: Pick<Member, 'role' | 'zone'>): void {
   if (role === 'voter' && zone === '') return;
   writer.u8(MEMBER_ROLES.indexOf(role)).text(zone);
 }
 
-/** The same read back; a role of later versions never votes here. */
+/** Reads a member's role and zone. An unknown role is read as a non-voting replica. */
 export function readRole(reader: ByteReader): Pick<Member, 'role' | 'zone'> {
   if (reader.left === 0) return PLAIN_ROLE;
   const role = MEMBER_ROLES[reader.u8()] ?? 'replica';

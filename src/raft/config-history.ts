@@ -10,17 +10,16 @@ interface Point {
 }
 
 /**
- * Which configuration is in force, as a function of the log (thesis 4.1): the last one appended,
- * committed or not.
+ * Tracks the configurations in the log. The current one is the last one appended, whether or not it
+ * is committed (thesis 4.1).
  *
- * Element zero is the configuration at the log's start and is never popped, so that truncating the
- * first configuration entry after a compaction has something to fall back to (canonical/raft #250
- * and #323 had not).
+ * The configuration at the start of the log is always kept, so that it can be restored when the
+ * first configuration entry after a compaction is truncated (see canonical/raft #250 and #323).
  */
 export class ConfigHistory {
   #base: Point;
   #later: Point[] = [];
-  /** The last of all, asked for many times a turn. */
+  /** The newest configuration, cached because it is read very often. */
   #latest: Point;
 
   constructor({ index, config }: SnapshotMark, entries: readonly Entry[]) {
@@ -29,12 +28,12 @@ export class ConfigHistory {
     this.appended(entries, 0);
   }
 
-  /** The configuration in force. */
+  /** The current configuration. */
   get current(): Config {
     return this.#latest.config;
   }
 
-  /** The index of its entry, or of the log's start. */
+  /** The index of the current configuration's entry, or the log's start if it was compacted. */
   get currentIndex(): Index {
     return this.#latest.index;
   }
@@ -46,27 +45,27 @@ export class ConfigHistory {
     return index < this.#base.index ? null : this.#base.config;
   }
 
-  /** Takes note of the configurations among `entries[from..]`. */
+  /** Records the configuration entries in `entries[from..]`. */
   appended(entries: readonly Entry[], from: number): void {
     for (let at = from; at < entries.length; at++) {
       const entry = entries[at];
       if (entry === undefined || entry.kind !== 'config') continue;
       const config = must(
         decodeConfig(entry.data),
-        () => `Entry ${entry.index} holds no configuration`,
+        () => `Entry ${entry.index} has a malformed configuration`,
       );
       this.#later.push({ index: entry.index, config });
     }
     this.#changed();
   }
 
-  /** Everything from `index` on is gone. */
+  /** Drops the configurations at and after `index`, after the log was truncated. */
   truncated(index: Index): void {
     while ((this.#later.at(-1)?.index ?? -1) >= index) this.#later.pop();
     this.#changed();
   }
 
-  /** Everything up to `index` is gone; returns the configuration in force there. */
+  /** Drops the history up to `index` and returns the configuration in effect at that index. */
   compacted(index: Index): Config {
     const keep = this.#later.findIndex((point) => point.index > index);
     const gone = keep < 0 ? this.#later.length : keep;
@@ -77,7 +76,7 @@ export class ConfigHistory {
     return base.config;
   }
 
-  /** The log starts anew. */
+  /** Replaces the history with the configuration of an installed snapshot. */
   reset({ index, config }: SnapshotMark): void {
     this.#base = { index, config };
     this.#later = [];

@@ -1,25 +1,25 @@
 import type { Address, Incarnation, NodeId } from '../base/ids.ts';
 import type { MemberRole } from '../base/role.ts';
 
-/** A member as the group knows it. To the core its id matters, and whether it is a witness. */
+/** A member of a group. Consensus depends only on its id and on whether it is a witness. */
 export interface Member {
   readonly id: NodeId;
-  /** The data directory that joined; the same id with another incarnation is refused. */
+  /** Identifies the member's data directory. The same id with another incarnation is rejected. */
   readonly incarnation: Incarnation;
   readonly peerAddress: Address;
   readonly clientAddress: Address;
   readonly role: MemberRole;
-  /** What fails together with it, such as a rack or a region; empty: not known. */
+  /** The member's failure domain, such as a rack or a region; empty if unknown. */
   readonly zone: string;
 }
 
-/** What members are that say nothing about it. */
+/** The default role and zone of a member. */
 export const PLAIN_ROLE: Pick<Member, 'role' | 'zone'> = { role: 'voter', zone: '' };
 
 /**
- * Who takes part in a group. Takes effect when appended, falls back when truncated (thesis 4.1).
- * `votersOutgoing` is not empty while a joint configuration is in force: then every decision needs
- * a majority of both halves (thesis 4.3).
+ * The membership of a group. It takes effect when its entry is appended and is reverted if the
+ * entry is truncated (thesis 4.1). In a joint configuration `votersOutgoing` is not empty, and
+ * every decision needs a majority of both voter sets (thesis 4.3).
  */
 export interface Config {
   readonly voters: readonly NodeId[];
@@ -29,20 +29,20 @@ export interface Config {
   readonly learnersNext: readonly NodeId[];
   /** Leave the joint configuration as soon as it is committed. */
   readonly autoLeave: boolean;
-  /** Everyone named above, each once. */
+  /** One record for each node in the lists above. */
   readonly members: readonly Member[];
 }
 
-/** A change of membership as asked for. One step is applied directly, more go through joint. */
+/** A requested membership change. Changing more than one voter uses a joint configuration. */
 export interface ConfigChange {
   readonly steps: readonly ConfigStep[];
 }
 
-/** One wish of a change. */
+/** One step of a membership change. */
 export type ConfigStep =
   | { readonly kind: 'add-learner'; readonly member: Member }
   | { readonly kind: 'promote'; readonly id: NodeId }
   | { readonly kind: 'demote'; readonly id: NodeId }
   | { readonly kind: 'remove'; readonly id: NodeId }
-  /** New addresses of a member; changes no quorum. */
+  /** Updates a member's details, such as its addresses. Does not affect the quorum. */
   | { readonly kind: 'update'; readonly member: Member };

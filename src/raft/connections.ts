@@ -5,24 +5,25 @@ import type { Fitness, State } from './state.ts';
 import { appointSuccessor, yieldLeadership } from './transfer.ts';
 
 /**
- * Packets can flow to `peer`, maybe to a new life of it. What it acknowledged on an earlier
- * connection is verified again before it counts: a node whose disk lost entries unnoticed must not
- * be told by a heartbeat that they are committed (etcd #16220 and its kin crashed there).
+ * Handles a new connection to `peer`, which may have restarted. The leader verifies the peer's
+ * earlier acknowledgements again before counting them: if the peer's disk silently lost entries, a
+ * heartbeat must not report them as committed (this crashed etcd, see etcd #16220).
  */
 export function connectionOpened(state: State, peer: NodeId, recovering: boolean): void {
   if (state.role.kind !== 'leader') return;
   const progress = state.role.peers.get(peer);
   if (progress === undefined) return;
   progress.recovering = recovering;
-  // Of one that has acknowledged nothing yet, only its answer tells what it has.
+  // If the peer's log position is unknown, probe from the end of our log.
   const isKnown = progress.match > 0 && !recovering;
   progress.forget(isKnown ? progress.match + 1 : state.log.last + 1);
 }
 
 /**
- * The connection to `peer` ended. When it was our leader, its process probably died: stand soon,
- * and do not refuse others a vote for its sake. Pre-vote keeps a mere network fault harmless, since
- * whoever still hears the leader refuses. Off with leases, which rest on that refusal.
+ * Handles a closed connection. If `peer` was the leader, it has probably crashed, so this node
+ * campaigns soon and stops rejecting other candidates. Pre-vote makes this harmless after a network
+ * fault, because nodes that still hear from the leader reject the campaign. Disabled with leases,
+ * which require followers to wait for the full election timeout.
  */
 export function connectionClosed(state: State, peer: NodeId): void {
   unreachable(state, peer);
@@ -33,22 +34,22 @@ export function connectionClosed(state: State, peer: NodeId): void {
 }
 
 /**
- * Nobody can lead this group yet: it has just been founded. Standing soon saves its first users an
- * election timeout; pre-vote keeps it harmless when others are not there yet.
+ * Starts an election early in a newly created group, so that its first clients do not wait for an
+ * election timeout. Pre-vote makes this harmless if the other members are not running yet.
  */
 export function standSoon(state: State): void {
   if (state.role.kind === 'follower' && state.leader === null) state.timer.failoverArmed = true;
 }
 
 /**
- * Somebody waits here for a leader, and there is none: stand for election at the next tick. For a
- * group that nobody used for a while; pre-vote keeps it harmless when another node leads.
+ * Starts an election at the next tick if no leader is known. Used when a request arrives for an
+ * idle group. Pre-vote makes this harmless if another node is already the leader.
  */
 export function standNow(state: State): void {
   if (state.role.kind === 'follower' && state.leader === null) state.timer.dueMs = state.now;
 }
 
-/** The driver knows how well this node can lead. With a wrong state it stops leading at once. */
+/** Sets how suitable this node is as leader. A leader that becomes `unfit` steps down at once. */
 export function setFitness(state: State, fitness: Fitness): void {
   if (state.fitness === fitness) return;
   state.fitness = fitness;
@@ -63,7 +64,7 @@ export function setFitness(state: State, fitness: Fitness): void {
   }
 }
 
-/** Messages to `peer` do not arrive: send no more than a probe until it shows itself. */
+/** Marks `peer` as unreachable: the leader pauses replication to it until it responds. */
 export function unreachable(state: State, peer: NodeId): void {
   if (state.role.kind !== 'leader') return;
   const progress = state.role.peers.get(peer);

@@ -9,9 +9,9 @@ import { leadershipOf } from './status.ts';
 import { appointSuccessor, continueTransfer, yieldLeadership } from './transfer.ts';
 
 /**
- * Everything the inputs since the last drain amount to; null when that is nothing. Inputs only
- * change what the node knows; what to send follows from that here, once per turn. So all proposals
- * of a turn are one write and one append per follower.
+ * Returns the effects of all inputs since the last call, or null if there are none. Writes and
+ * appends are built here, once per event loop turn, so all proposals of a turn are batched into one
+ * write and one append per follower.
  */
 export function takeEffects(state: State): Effects | null {
   if (state.role.kind === 'leader') drive(state, state.role);
@@ -37,14 +37,14 @@ function drive(state: State, leader: Leader): void {
   yieldLeadership(state, leader);
   continueTransfer(state, leader);
   if (!leader.leaving) return;
-  // Removed, and that is committed. Whoever is left hears so before we go: openraft's leader went
-  // first, and nobody knew that the change was committed until the next election.
+  // The leader's own removal is committed. Send the commit index before stepping down; otherwise
+  // the other members would not learn it until the next election (a bug in openraft).
   sendHeartbeats(state, leader, 'all');
   appointSuccessor(state, leader);
   becomeFollower(state, state.term, null);
 }
 
-/** Committed and on our disk: the machine must not get ahead of the log that explains it. */
+/** Returns the next range to apply. Entries must be both committed and locally durable. */
 export function takeApply(state: Pick<State, 'commit' | 'writes' | 'applying'>): Effects['apply'] {
   const through = Math.min(state.commit, state.writes.durable);
   if (through <= state.applying) return null;
@@ -53,7 +53,7 @@ export function takeApply(state: Pick<State, 'commit' | 'writes' | 'applying'>):
   return { after, through };
 }
 
-/** `next`, unless the driver knows it already. */
+/** Returns `next` if it differs from the leadership last reported to the driver, else null. */
 export function takeLeadership(
   state: { readonly told: { leadership: Leadership } },
   next: Leadership,
@@ -72,7 +72,7 @@ function takeConfig(state: State): Config | null {
   return state.config;
 }
 
-/** Whether the node is recovering, unless the driver knows it already. */
+/** Returns the recovering flag if it changed since it was last reported, else null. */
 export function takeRecovering(state: {
   readonly recovering: boolean;
   readonly told: { recovering: boolean };

@@ -3,7 +3,7 @@ import type { Config } from './config.ts';
 import type { Entry, HardState, Index, Position, Term } from './entry.ts';
 import type { Message } from './message.ts';
 
-/** Where a group's log starts: everything up to `index` is in a durable machine state. */
+/** The start of a group's log: the state machine has durably applied all entries up to `index`. */
 export interface SnapshotMark {
   readonly index: Index;
   readonly term: Term;
@@ -19,17 +19,17 @@ export interface Write {
   readonly ticket: number;
   /** Null when unchanged. */
   readonly hardState: HardState | null;
-  /** The log now starts after this mark, and holds nothing else: a snapshot was installed. */
+  /** Set when a snapshot was installed: the log is emptied and restarts after this mark. */
   readonly installed: SnapshotMark | null;
-  /** The first of them replaces whatever is at its index and after. */
+  /** Entries to append. They replace any existing entries at or after the first one's index. */
   readonly entries: readonly Entry[];
-  /** The log may forget everything up to this mark. */
+  /** Entries up to this mark may be deleted from the log. */
   readonly compacted: SnapshotMark | null;
-  /** Known committed; a hint that needs no durability of its own. */
+  /** The commit index. It is only a hint and does not have to be synced. */
   readonly commit: Index;
 }
 
-/** A message that promises something: it leaves when `ticket` is durable. */
+/** A message that may be sent only after the write numbered `ticket` is durable. */
 export interface Deferred<Sent = Message> {
   readonly ticket: number;
   readonly message: Sent;
@@ -38,7 +38,7 @@ export interface Deferred<Sent = Message> {
 /** The role of a node in a group. */
 export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader' | 'learner';
 
-/** Who leads, as this node sees it. */
+/** This node's view of the current term, its own role and the leader. */
 export interface Leadership {
   readonly term: Term;
   readonly role: Role;
@@ -49,37 +49,37 @@ export interface Leadership {
 export interface ConfirmedRead {
   readonly context: number;
   readonly index: Index;
-  /** On a chain: `dirty` when the node had to ask the tail. */
+  /** Chain replication only: `dirty` if the node had to query the tail of the chain. */
   readonly version?: 'clean' | 'dirty';
 }
 
-/** A follower needs entries the log no longer has: send it a machine state from `minimum` on. */
+/** Asks the driver to send a snapshot, at `minimum` or later, to a follower behind the log. */
 export interface SnapshotRequest {
   readonly to: NodeId;
   readonly minimum: Position;
 }
 
-/** What the core asks of its driver, in the order that is safe. Lists may be empty. */
+/** The actions that the Raft core asks its driver to perform. Lists may be empty. */
 export interface Effects<Sent = Message> {
   readonly write: Write | null;
-  /** Need nothing durable: send before the write, beside the disk. */
+  /** Messages that can be sent immediately, in parallel with the disk write. */
   readonly sendNow: readonly Sent[];
   readonly sendAfter: readonly Deferred<Sent>[];
-  /** Committed and locally durable: apply (from, to], in order; null when nothing new. */
+  /** The range (after, through] of committed, durable entries to apply; null if there are none. */
   readonly apply: { readonly after: Index; readonly through: Index } | null;
   readonly reads: readonly ConfirmedRead[];
-  /** Contexts of reads that will not be confirmed (no leader, stepped down): ask again. */
+  /** Contexts of reads that failed because the leader is unknown or changed. Retry them. */
   readonly failedReads: readonly number[];
   /** Not null when term, role or leader changed. */
   readonly leadership: Leadership | null;
   /** Not null when the configuration in force changed. */
   readonly config: Config | null;
   /**
-   * Not null when the recovering mode was entered or left. The node says so when connections open,
-   * and remembers it over restarts: before the write beside it (entered), or any time after (left).
+   * Not null when the node entered or left recovering mode. The driver reports the mode on new
+   * connections and persists it: `true` before performing `write`, `false` at any later time.
    */
   readonly recovering: boolean | null;
   readonly snapshots: readonly SnapshotRequest[];
-  /** Remote input that cannot be: close that connection and say so. */
+  /** Protocol violations by peers. The driver reports each one and closes the connection. */
   readonly protocolErrors: readonly { readonly from: NodeId; readonly reason: string }[];
 }

@@ -3,17 +3,17 @@ import { drawTimeout } from './state.ts';
 import type { State } from './state.ts';
 
 /**
- * After a lost connection the voters stand one after the other, `failoverDelayMs` D apart, in the
- * order of the configuration. A campaign may fail: others had not noticed yet. The next follows
- * after [4 D, 8 D), the next after twice that, and so on until the election timeout is the shorter
- * wait: enough for a round trip and two disk syncs each, and a few hundred milliseconds in all.
+ * Base delay between failover campaigns, as a multiple of `failoverDelayMs` (D). When the
+ * connection to the leader closes, the voters campaign in configuration order, D apart. A campaign
+ * fails if the others have not noticed the loss yet. It is retried after [4 D, 8 D), enough for a
+ * round trip and two disk syncs. The delay doubles until it reaches the election timeout.
  */
 const FAILOVER_RETRY_DELAYS = 4;
 
-/** So many election timeouts does an unfit node leave to the others. */
+/** An unfit node waits this many election timeouts, so that other nodes campaign first. */
 const UNFIT_TIMEOUTS = 4;
 
-/** Starts the wait again, with a new random timeout. */
+/** Restarts the election timer with a new random timeout. */
 export function redrawTimer(state: State): void {
   const { timer } = state;
   timer.timeoutMs =
@@ -23,12 +23,12 @@ export function redrawTimer(state: State): void {
   timer.dueMs = state.now + timer.timeoutMs;
 }
 
-/** Starts the wait again: a leader spoke, or a candidate got our vote. */
+/** Restarts the election timer, after a message from the leader or after granting a vote. */
 export function restartTimer(state: State): void {
   state.timer.dueMs = state.now + state.timer.timeoutMs;
 }
 
-/** A leader spoke: whatever was under way to replace it is off. */
+/** Cancels any fast failover and restarts the election timer, after a message from the leader. */
 export function calmTimer(state: State): void {
   const { timer } = state;
   timer.failoverArmed = false;
@@ -39,7 +39,7 @@ export function calmTimer(state: State): void {
   restartTimer(state);
 }
 
-/** The connection to the leader closed: stand soon, after those who come first. */
+/** Schedules an early campaign after the leader disconnected. Voters go in configuration order. */
 export function hurryTimer(state: State): void {
   const { timer, settings, config, leader, id } = state;
   timer.failoverArmed = false;
@@ -49,7 +49,7 @@ export function hurryTimer(state: State): void {
   timer.dueMs = Math.min(timer.dueMs, state.now + Math.max(before, 0) * settings.failoverDelayMs);
 }
 
-/** Somebody else stands for the same lost leader: let it finish. */
+/** Delays this node's failover campaign, so that another candidate's campaign can finish. */
 export function yieldTimer(state: State): void {
   const { timer } = state;
   if (timer.failoverCampaigns === null && !timer.failoverArmed) return;
@@ -59,8 +59,9 @@ export function yieldTimer(state: State): void {
 }
 
 /**
- * Others stand for election whose logs end before ours, so they cannot win. An unfit node stands
- * then, after those that may have the end of the log as well, and brings it to them.
+ * Shortens an unfit node's election timer after a pre-vote request from a node with an older log.
+ * The unfit node may be the only one that can win and replicate the newest entries. It still pauses
+ * briefly, so that fit nodes with the same entries can campaign first.
  */
 export function helpTimer(state: State): void {
   if (state.fitness !== 'unfit') return;
@@ -68,7 +69,7 @@ export function helpTimer(state: State): void {
   timer.dueMs = Math.min(timer.dueMs, state.now + drawPause(state));
 }
 
-/** The wait between campaigns after a lost connection; null when it is time for the usual one. */
+/** Returns the delay before the next failover campaign, or null to use the normal timeout. */
 function drawRetry(state: State): number | null {
   const { timer, settings } = state;
   if (timer.failoverCampaigns === null) return null;
@@ -81,7 +82,7 @@ function drawRetry(state: State): number | null {
   return null;
 }
 
-/** Time for a campaign of another node. */
+/** Returns a random delay long enough for another node to finish a campaign. */
 function drawPause({ settings, random }: State): number {
   const delay = Math.max(FAILOVER_RETRY_DELAYS * settings.failoverDelayMs, 1);
   return between(random, delay, 2 * delay);

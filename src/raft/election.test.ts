@@ -19,7 +19,7 @@ const vote = (from: string, to: string, term: Term, last: Position): Vote => ({
 
 const NOTHING: Position = { index: 0, term: 0 };
 
-test('E1: a vote is answered only when it is durable, and a crash before takes it back', () => {
+test('E1: a vote is sent only once it is durable, and an earlier crash discards it', () => {
   const cluster = Cluster.of(3);
   const voter = cluster.get('n2');
   voter.autoIo = false;
@@ -29,14 +29,14 @@ test('E1: a vote is answered only when it is durable, and a crash before takes i
   cluster.crash('n2');
   cluster.restart('n2');
   assert.equal(voter.raft.status().term, 0);
-  // Nobody was promised anything, so the vote is free.
+  // The first vote was never sent, so n2 may vote for another candidate.
   cluster.step(vote('n3', 'n2', 1, NOTHING));
   voter.finishWrites();
   assert.deepEqual(
     cluster.wire.map((message) => [message.kind, message.to]),
     [['vote-reply', 'n3']],
   );
-  // Durable now: the same term has one vote.
+  // This vote is durable, so n2 cannot vote again in this term after a restart.
   cluster.crash('n2');
   cluster.restart('n2');
   cluster.step(vote('n1', 'n2', 1, NOTHING));
@@ -71,14 +71,14 @@ test('E3: entries of a later leader get a later ticket than the vote before them
   assert.deepEqual(first?.hardState, { term: 1, vote: 'n1' });
   assert.equal(second?.entries.length, 1);
   assert.ok((first?.ticket ?? 0) < (second?.ticket ?? 0));
-  // The acknowledgement waits for both.
+  // The acknowledgement waits for both writes.
   voter.finishWrites(1);
   assert.equal(cluster.take({ from: 'n2', kind: 'append-reply' }).length, 0);
   voter.finishWrites(1);
   assert.equal(cluster.take({ from: 'n2', kind: 'append-reply' }).length, 1);
 });
 
-test('E4: no vote is asked for before the term is durable, so late grants are stale', () => {
+test('E4: votes are requested only once the term is durable, so late grants are stale', () => {
   const cluster = Cluster.of(3);
   const candidate = cluster.get('n1');
   candidate.autoIo = false;
@@ -86,7 +86,7 @@ test('E4: no vote is asked for before the term is durable, so late grants are st
   cluster.stabilize();
   assert.equal(cluster.role('n1'), 'candidate');
   assert.deepEqual(cluster.take({ kind: 'vote' }), []);
-  // The write finishes, a request leaves, and the node dies and forgets nothing of it.
+  // The write finishes and a request is sent. The term then survives a crash.
   candidate.finishWrites();
   const [request] = cluster.take({ kind: 'vote', to: 'n2' });
   assert.equal(request?.term, 1);
@@ -104,7 +104,7 @@ test('E4: no vote is asked for before the term is durable, so late grants are st
   assert.equal(cluster.role('n1'), 'candidate');
 });
 
-test('E4: writes handed out before the campaign are durable before it is heard of', () => {
+test('E4: earlier writes are durable before vote requests are sent', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n2');
   const slow = cluster.get('n1');
@@ -123,7 +123,7 @@ test('E4: writes handed out before the campaign are durable before it is heard o
   assert.equal(cluster.take({ kind: 'vote', from: 'n1' }).length, 2);
 });
 
-test('E5: a learner that is asked votes, as it may be a voter without knowing', () => {
+test('E5: a learner grants votes, because it may not know of its promotion yet', () => {
   const cluster = new Cluster();
   // n3 is promoted, and that is committed; n3 has not heard of it.
   for (const id of ['n1', 'n2']) cluster.add(id, emptyImage(configOf(['n1', 'n2', 'n3'])));
@@ -151,7 +151,7 @@ test('E6: the log comparison is lexicographic, terms first', () => {
   );
 });
 
-test('E7: a pre-vote of a lower term is answered with the higher one, so nobody is stuck', () => {
+test('E7: a stale pre-vote is answered with the current term, which avoids a deadlock', () => {
   const cluster = new Cluster();
   const voters = ['n1', 'n2'];
   // n1 has the longer log, n2 the higher term: each needs the other.
@@ -181,7 +181,7 @@ test('E8: a leader that stepped down can be elected again', () => {
   assert.equal(cluster.role('n1'), 'follower');
   cluster.heal();
   cluster.wire = [];
-  // The others heard it until now and still take it for their leader.
+  // The followers heard from n1 recently and still consider it the leader.
   const [n2, n3] = ['n2', 'n3'].map((id) => cluster.get(id).raft.leader);
   assert.deepEqual([n2, n3], ['n1', 'n1']);
   cluster.timeout('n1');
@@ -189,7 +189,7 @@ test('E8: a leader that stepped down can be elected again', () => {
   assert.equal(cluster.role('n1'), 'leader');
 });
 
-test('E8: whoever is heard as leader does not hinder its own pre-vote', () => {
+test('E8: followers accept a pre-vote from the node that they consider the leader', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   const last = cluster.get('n1').raft.entries(0, 1).at(-1);
@@ -204,7 +204,7 @@ test('E8: whoever is heard as leader does not hinder its own pre-vote', () => {
   ]);
 });
 
-test('E9: a removed server that was not told disturbs nobody', () => {
+test('E9: a server that does not know of its removal does not disrupt the group', () => {
   const cluster = Cluster.of(4);
   cluster.elect('n1');
   cluster.partition(['n4'], ['n1', 'n2', 'n3']);
@@ -218,8 +218,8 @@ test('E9: a removed server that was not told disturbs nobody', () => {
   assert.deepEqual([cluster.role('n1'), raft.currentTerm], ['leader', 1]);
 });
 
-test('E10: a group goes on while some majority is fully connected (Cloudflare, 2020)', () => {
-  // The majority 1, 2, 3 is whole; 4 sees only 2, and 5 only 3.
+test('E10: a group stays available while a majority is connected (Cloudflare, 2020)', () => {
+  // The majority n1, n2, n3 is fully connected; n4 reaches only n2, and n5 only n3.
   const cluster = Cluster.of(5);
   cluster.elect('n4');
   const cut = (left: string, right: string): void => {
@@ -238,7 +238,7 @@ test('E10: a group goes on while some majority is fully connected (Cloudflare, 2
   assert.equal(cluster.role(leader.id), 'leader');
 });
 
-test('E10: of three in a chain the middle one is heard by all, and terms stay', () => {
+test('E10: terms stay stable when only one of three nodes reaches both others', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.cut('n1', 'n3');
@@ -258,7 +258,7 @@ test('E11: a node isolated for a minute comes back with the term it left with', 
   assert.deepEqual([cluster.role('n1'), cluster.get('n1').raft.currentTerm], ['leader', 1]);
 });
 
-test('E12: each role handles a vote asked for by the leader, or by another', () => {
+test('E12: each role handles vote requests from the leader and from other nodes', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   const last = { index: 1, term: 1 };
@@ -296,7 +296,7 @@ test('E13: a single voter elects itself after each restart, in a new term', () =
   assert.equal(positions.size, 200);
 });
 
-test('E14: what a node of each role makes of each message of each term', () => {
+test('E14: each role handles each message from an older, equal and newer term', () => {
   for (const role of ['follower', 'pre-candidate', 'candidate', 'leader']) {
     for (const difference of [-1, 0, 1]) {
       for (const message of everyMessage(5 + difference)) checkTermRule(role, message);
@@ -361,7 +361,7 @@ function everyMessage(term: Term): Message[] {
   ];
 }
 
-test('E15: after a stall a follower reads its messages before it judges silence', () => {
+test('E15: after a stall a follower reads queued messages before it times out', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   // The loop of n2 is blocked for three seconds; heartbeats wait in its sockets.
@@ -373,7 +373,7 @@ test('E15: after a stall a follower reads its messages before it judges silence'
   cluster.deliver({ to: 'n2' });
   cluster.tick('n2');
   assert.equal(cluster.role('n2'), 'follower');
-  // Without a heartbeat it does stand, one poll later.
+  // If no heartbeat is queued, the follower starts an election one poll later.
   cluster.now += 3000;
   cluster.tick('n3');
   cluster.tick('n3');
@@ -393,7 +393,7 @@ test('E15: a leader that was stalled reads the answers before it checks its quor
   }
 });
 
-test('E16: nobody stands while a snapshot is not recorded durably', () => {
+test('E16: a node does not campaign until a snapshot installation is durable', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.partition(['n3'], ['n1', 'n2']);
@@ -414,7 +414,7 @@ test('E16: nobody stands while a snapshot is not recorded durably', () => {
   assert.equal(cluster.role('n3'), 'pre-candidate');
 });
 
-test('E16: a configuration counts from its append: no election waits for its apply', () => {
+test('E16: elections use a configuration as soon as it is appended', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.get('n1').raft.changeConfig({ steps: [{ kind: 'remove', id: 'n1' }] });
@@ -456,7 +456,7 @@ test('connectionClosed() replaces a killed leader within 300 ms', () => {
   assert.ok(Math.max(...times) < 300, `${Math.max(...times)} ms`);
 });
 
-test('connectionClosed() starts nothing when leases rest on refusing votes', () => {
+test('connectionClosed() does not start an election when leases are enabled', () => {
   const cluster = Cluster.of(3, { leases: true, fastFailover: true });
   cluster.elect('n1');
   cluster.crash('n1', true);
@@ -466,7 +466,7 @@ test('connectionClosed() starts nothing when leases rest on refusing votes', () 
   assert.equal(cluster.leaders().length, 1);
 });
 
-test('setFitness() keeps an unfit node from leading, not from voting, until it is lifted', () => {
+test('setFitness() stops a node from leading, but not from voting, while it is unfit', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   const { raft } = cluster.get('n1');
@@ -484,7 +484,7 @@ test('setFitness() keeps an unfit node from leading, not from voting, until it i
   assert.equal(cluster.role('n1'), 'leader');
 });
 
-test('an unfit node whose log is the longest leads until another one has all of it', () => {
+test('an unfit node with the longest log leads until another node has caught up', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.crash('n3');
@@ -501,7 +501,7 @@ test('an unfit node whose log is the longest leads until another one has all of 
   assert.equal(cluster.role('n1'), 'follower');
 });
 
-test('an unfit node with the end of the log takes over soon, and passes it on', () => {
+test('an unfit node with the newest entries is elected quickly and transfers leadership', () => {
   const cluster = Cluster.of(3);
   cluster.get('n3').raft.setFitness('unfit');
   cluster.elect('n1');
@@ -520,7 +520,7 @@ test('an unfit node with the end of the log takes over soon, and passes it on', 
   assert.ok(cluster.get('n2').raft.commit > commit);
 });
 
-test('an unfit leader takes no proposals', () => {
+test('an unfit leader rejects proposals', () => {
   const cluster = Cluster.of(1);
   const { raft } = cluster.get('n1');
   raft.setFitness('unfit');
@@ -528,14 +528,14 @@ test('an unfit leader takes no proposals', () => {
   assert.deepEqual([raft.role, raft.refusal], ['leader', 'transferring']);
 });
 
-test('standSoon() elects the founder of a group without the usual wait', () => {
+test('standSoon() elects a leader in a new group before the election timeout', () => {
   const cluster = Cluster.of(3);
   cluster.get('n1').raft.standSoon();
   cluster.run(50);
   assert.equal(cluster.role('n1'), 'leader');
 });
 
-test('step() never throws, whatever arrives', () => {
+test('step() never throws on arbitrary messages', () => {
   const number = fc.oneof(fc.nat({ max: 12 }), fc.constant(-1), fc.constant(Number.NaN));
   const position = fc.record({ index: number, term: number });
   const entry = fc.record({
@@ -572,7 +572,7 @@ test('step() never throws, whatever arrives', () => {
       if (start > 0) cluster.elect(start === 1 ? 'n1' : 'n2');
       raft.propose([bytesOf('a')]);
       for (const bad of messages) {
-        // Every field of every kind is there, so each is a message with a few too many.
+        // The object has the fields of all message kinds, so it can be used as any of them.
         cluster.step(bad);
       }
     }),
@@ -580,7 +580,7 @@ test('step() never throws, whatever arrives', () => {
   );
 });
 
-test('a term that cannot be written down is not adopted', () => {
+test('a term that does not fit in the journal is not adopted', () => {
   for (const term of [2 ** 32, Number.MAX_SAFE_INTEGER]) {
     const cluster = Cluster.of(3);
     const { raft } = cluster.get('n1');

@@ -12,14 +12,14 @@ import {
 } from './roles.ts';
 import type { State } from './state.ts';
 
-/** The leader was silent for too long: stand, or at least forget it. */
+/** Handles an election timeout: campaigns if allowed, and otherwise clears the known leader. */
 export function onElectionTimeout(state: State): void {
   if (state.promotable) campaign(state);
   else if (state.leader !== null) becomeFollower(state, state.term, null);
   else redrawTimer(state);
 }
 
-/** Asks everyone whether they would vote for us, in a term that is not entered yet. */
+/** Starts a pre-vote for the next term, without incrementing this node's term. */
 export function campaign(state: State): void {
   if (state.timer.failoverCampaigns !== null) state.timer.failoverCampaigns++;
   becomePreCandidate(state);
@@ -32,19 +32,19 @@ export function campaign(state: State): void {
 }
 
 /**
- * Whether a leader is heard, so that nobody else needs a vote (thesis 4.2.3). Not when that leader
- * is the one who asks: it knows best that it leads no more (hashicorp/raft #605).
+ * Whether this node has heard from a leader recently and must ignore vote requests (thesis 4.2.3).
+ * False if the request comes from that leader, which must have stepped down (hashicorp/raft #605).
  */
 export function hearsLeader(state: State, asking: NodeId): boolean {
   if (state.role.kind === 'leader') return true;
   const { contact, settings } = state;
   if (state.now - contact.heardMs >= settings.electionTimeoutMs) return false;
-  // A lease counts on this promise whatever else happened since, a restart included.
+  // Leases require followers to wait out the timeout, even after a disconnect or a restart.
   if (settings.leases) return contact.heardFrom !== asking;
   return state.leader !== null && state.leader !== asking && !contact.lost;
 }
 
-/** Would we vote for the sender? Promises nothing, so it needs nothing durable. */
+/** Handles a pre-vote request. The reply is not binding, so nothing has to be persisted first. */
 export function onPreVote(state: State, message: PreVote): void {
   const { from: to, term } = message;
   const granted = mayVote(state, message, term > state.term);
@@ -52,12 +52,12 @@ export function onPreVote(state: State, message: PreVote): void {
   else if (!hearsLeader(state, to) && !isUpToDate(message.last, state.log.lastPosition)) {
     helpTimer(state);
   }
-  // A grant names the term it is for, a refusal ours: the sender may be behind.
+  // A grant carries the requested term. A rejection carries ours, so the sender can catch up.
   const replyTerm = granted ? term : state.term;
   state.outbox.send({ kind: 'pre-vote-reply', from: state.id, to, term: replyTerm, granted });
 }
 
-/** A vote, at most one in a term, for a log at least as complete as ours (Raft §5.2, §5.4.1). */
+/** Grants at most one vote per term, to a candidate whose log is up to date (Raft §5.2, §5.4.1). */
 export function onVote(state: State, message: Vote): void {
   const { from: to } = message;
   const granted = mayVote(state, message, false);
@@ -70,7 +70,7 @@ export function onVote(state: State, message: Vote): void {
   state.outbox.sendAfter(state.writes.hardStateTicket, reply);
 }
 
-/** An answer to our question, unless we asked it of another term. */
+/** Counts a pre-vote reply, unless it belongs to a pre-vote for another term. */
 export function onPreVoteReply(state: State, message: PreVoteReply): void {
   if (state.role.kind !== 'pre-candidate') return;
   if (message.granted !== (message.term === state.term + 1)) return;
@@ -78,14 +78,14 @@ export function onPreVoteReply(state: State, message: PreVoteReply): void {
   countPreVotes(state);
 }
 
-/** A vote, or a refusal, in our term. */
+/** Counts a granted or rejected vote in the current term. */
 export function onVoteReply(state: State, message: VoteReply): void {
   if (state.role.kind !== 'candidate') return;
   state.role.votes.set(message.from, message.granted);
   countVotes(state);
 }
 
-/** Our vote for ourselves is a vote like any other: it counts once it is durable. */
+/** Counts the candidate's vote for itself once that vote is durable. */
 export function countOwnVote(state: State): void {
   if (state.role.kind !== 'candidate' || state.role.ticket > state.writes.done) return;
   if (state.role.votes.has(state.id)) return;
@@ -93,7 +93,7 @@ export function countOwnVote(state: State): void {
   countVotes(state);
 }
 
-/** The leader hands over (thesis 3.10): no pre-vote, it knows that it can be won. */
+/** Handles a leadership transfer (thesis 3.10) by starting an election without a pre-vote. */
 export function onTimeoutNow(state: State, message: TimeoutNow): void {
   if (state.role.kind !== 'follower' || !state.promotable || state.fitness === 'unfit') return;
   if (state.leader !== message.from && state.leader !== null) return;
@@ -116,9 +116,9 @@ function countVotes(state: State): void {
 }
 
 /**
- * Enters the next term and asks for votes, once that term and every write before it are durable.
- * Otherwise a crash could bring us back without them, to ask again in the same term with a shorter
- * log; late grants of the first request would elect that log, which nobody voted for.
+ * Increments the term and requests votes once the new term and all earlier writes are durable.
+ * Otherwise the node could crash, restart with a shorter log, campaign again in the same term, and
+ * win with delayed votes that were granted for the longer log.
  */
 function stand(state: State, transfer: boolean): void {
   becomeCandidate(state);
@@ -139,7 +139,7 @@ function mayVote(state: State, message: PreVote | Vote, future: boolean): boolea
   return free && isUpToDate(message.last, state.log.lastPosition);
 }
 
-/** Lexicographic, terms first (Raft §5.4.1). */
+/** Compares the last positions of two logs by term, then by index (Raft §5.4.1). */
 function isUpToDate(theirs: Position, ours: Position): boolean {
   return theirs.term > ours.term || (theirs.term === ours.term && theirs.index >= ours.index);
 }

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { EntryData } from './entry-data.ts';
 
-test('EntryData keeps small data in shared buffers, and large data where it is', () => {
+test('EntryData copies small data into shared buffers and does not copy large data', () => {
   const data = new EntryData();
   data.append(Uint8Array.of(1, 2));
   data.append(Uint8Array.of(3));
@@ -17,7 +17,7 @@ test('EntryData keeps small data in shared buffers, and large data where it is',
   assert.deepEqual(data.view(300_003, 300_004), Uint8Array.of(5));
 });
 
-test('EntryData never changes what a view shows', () => {
+test('EntryData never modifies the bytes of a returned view', () => {
   const data = new EntryData();
   data.append(Uint8Array.of(1));
   data.append(Uint8Array.of(2));
@@ -28,7 +28,7 @@ test('EntryData never changes what a view shows', () => {
   assert.deepEqual(data.view(0, 1), Uint8Array.of(1));
 });
 
-test('EntryData gives buffers back that hold nothing any more', () => {
+test('EntryData releases buffers whose data was compacted', () => {
   const data = new EntryData();
   for (let count = 0; count < 100; count++) data.append(new Uint8Array(1_000).fill(count));
   data.compact(50_000);

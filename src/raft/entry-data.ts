@@ -4,25 +4,25 @@ import { NO_BYTES } from '../base/bytes.ts';
 /** Size of the first buffer; each further one has twice the size of the one before. */
 const BUFFER_BYTES_MIN = 4_096;
 
-/** Size of most buffers. Data of this size or more stays in its own. */
+/** Maximum size of a shared buffer. Data of this size or larger keeps its own buffer. */
 const BUFFER_BYTES_MAX = 262_144;
 
-/** Data from the position `start` on. */
+/** A buffer that holds the data starting at byte position `start`. */
 interface Part {
   readonly start: number;
   readonly buffer: Uint8Array;
 }
 
 /**
- * The data of a log's entries in large buffers: an object for each entry takes 500 bytes more. A
- * position is a number of bytes since the log began.
+ * Stores the data of log entries in large shared buffers, which saves about 500 bytes per entry. A
+ * position is a byte offset from the beginning of the log.
  *
- * Bytes in a buffer never change: views of them are on their way to the disk and to other nodes.
+ * Written bytes are never modified, because pending disk writes and messages hold views of them.
  */
 export class EntryData {
   readonly #parts: Part[] = [];
   #end = 0;
-  /** Up to this position the newest buffer takes more. */
+  /** The position at which the newest buffer is full. */
   #limit = 0;
 
   /** Adds data at the end. */
@@ -34,7 +34,7 @@ export class EntryData {
     this.#end += length;
   }
 
-  /** What was appended at once, from position `start` to `end`. */
+  /** Returns the bytes from `start` to `end`, which must come from a single `append` call. */
   view(start: number, end: number): Uint8Array {
     if (start === end) return NO_BYTES;
     const part = this.#parts.findLast((other) => other.start <= start);
@@ -42,7 +42,7 @@ export class EntryData {
     return buffer.subarray(start - first, end - first);
   }
 
-  /** Forgets what is at `end` and after it. */
+  /** Discards the data at and after position `end`. */
   truncate(end: number): void {
     assert(end <= this.#end, () => `The data ends at ${this.#end}, before ${end}`);
     while ((this.#parts.at(-1)?.start ?? -1) >= end) this.#parts.pop();
@@ -50,7 +50,7 @@ export class EntryData {
     this.#limit = end;
   }
 
-  /** Forgets what is before `start`, as far as whole buffers can go. */
+  /** Releases the buffers that lie entirely before position `start`. */
   compact(start: number): void {
     const kept = this.#parts.findLastIndex((part) => part.start <= start);
     if (kept > 0) this.#parts.splice(0, kept);

@@ -1,13 +1,13 @@
-/** A leader's reign; grows, never reused (Raft §5.1). */
+/** An election term. Terms only increase, and each has at most one leader (Raft §5.1). */
 export type Term = number;
 
 /** A position in a group's sequence of entries; the first entry has index 1. */
 export type Index = number;
 
-/** What an entry is for: a command of the machine, a membership, or a leader's first word. */
+/** The type of an entry: a state machine command, a configuration, or a new leader's no-op. */
 export type EntryKind = 'normal' | 'config' | 'noop';
 
-/** One position of the replicated sequence. `data` is immutable once the entry exists. */
+/** An entry of the replicated log. `data` must not be modified. */
 export interface Entry {
   readonly index: Index;
   readonly term: Term;
@@ -15,13 +15,13 @@ export interface Entry {
   readonly data: Uint8Array;
 }
 
-/** An index and the term of the entry there: two numbers that never travel apart. */
+/** The index and term that together identify a log entry. */
 export interface Position {
   readonly index: Index;
   readonly term: Term;
 }
 
-/** What a server must remember before it answers anything in a term (Raft figure 2). */
+/** The state that a node must persist before it responds in a term (Raft figure 2). */
 export interface HardState {
   readonly term: Term;
   /** The node voted for in `term`, or null. */

@@ -7,10 +7,9 @@ interface Request {
 }
 
 /**
- * Reads this node asked its leader about. Request ids are never reused (etcd #20418: a retry under
- * the same id got the answer of the first attempt, recorded before a write it should have seen).
- * They start at a random number, so that an answer meant for an earlier life of this process is
- * not taken for one of ours either.
+ * Tracks the read index requests that this node sent to the leader. Request ids are never reused
+ * (in etcd #20418 a retry with the same id received the stale response to the first attempt). Ids
+ * start at a random number, so that a response to a request from before a restart is ignored.
  */
 export class FollowerReads {
   #waiting: number[] = [];
@@ -26,7 +25,7 @@ export class FollowerReads {
     this.#waiting.push(context);
   }
 
-  /** One request for everything registered since the last; returns its id, or null when none. */
+  /** Batches all waiting reads into one request. Returns its id, or null if no read is waiting. */
   request(now: number): number | null {
     if (this.#waiting.length === 0) return null;
     const id = ++this.#lastId;
@@ -35,14 +34,17 @@ export class FollowerReads {
     return id;
   }
 
-  /** The contexts an answer is for; empty when it is not for us or late. */
+  /** Completes a request and returns its read contexts; empty if it is unknown or expired. */
   answered(requestId: number): readonly number[] {
     const request = this.#requests.get(requestId);
     this.#requests.delete(requestId);
     return request?.contexts ?? [];
   }
 
-  /** Gives up on requests that are `timeoutMs` old. The sum is that of the deadline, to the bit. */
+  /**
+   * Removes requests that are `timeoutMs` old and returns their contexts. Uses the same
+   * floating-point sum as `deadline()`, so that the two agree exactly.
+   */
   expired(now: number, timeoutMs: number): readonly number[] {
     const contexts: number[] = [];
     for (const [id, request] of this.#requests) {
@@ -59,7 +61,7 @@ export class FollowerReads {
     return null;
   }
 
-  /** Gives up on everything. */
+  /** Removes all pending reads and returns their contexts. */
   takeAll(): readonly number[] {
     if (this.#waiting.length === 0 && this.#requests.size === 0) return [];
     const contexts = [...this.#requests.values()].flatMap((request) => request.contexts);

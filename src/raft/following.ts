@@ -7,8 +7,8 @@ import { becomeFollower } from './roles.ts';
 import type { State } from './state.ts';
 
 /**
- * Whether the sender may lead our term; if so, it is followed from now on. Two leaders of one term
- * cannot be (Election Safety), so the second one is a fault of the other side.
+ * Accepts the sender as the leader of the current term. Reports a protocol error and returns false
+ * if the term already has another leader, which violates Election Safety.
  */
 export function acceptLeader(state: State, message: Append | Heartbeat): boolean {
   const { from, term } = message;
@@ -25,7 +25,7 @@ export function acceptLeader(state: State, message: Append | Heartbeat): boolean
   return true;
 }
 
-/** Replication (Raft §5.3): accept what fits, refuse with a hint what does not. */
+/** Stores the entries if the logs match, or rejects them with a hint for the retry (Raft §5.3). */
 export function onAppend(state: State, message: Append): void {
   const { previous, entries } = message;
   if (previous.index > state.trusted) {
@@ -45,8 +45,8 @@ export function onAppend(state: State, message: Append): void {
     return;
   }
   store(state, entries);
-  // What is committed is equal in all logs (Leader Completeness), so an older message verifies at
-  // least that. Beyond it, only what this very message carried.
+  // Committed entries always match the leader's (Leader Completeness). Beyond the commit index, the
+  // log is verified only up to the last entry of this message.
   const verified = Math.max(state.commit, previous.index + entries.length);
   commitTo(state, Math.max(state.commit, Math.min(message.commit, verified)));
   trust(state, verified);
@@ -54,7 +54,7 @@ export function onAppend(state: State, message: Append): void {
   reply(state, message, { index: verified, hint: null });
 }
 
-/** A leader is there. Its commit index is one we acknowledged, or we lost entries since. */
+/** Handles a heartbeat. A commit index beyond our log means that we lost acknowledged entries. */
 export function onHeartbeat(state: State, message: Heartbeat): void {
   if (message.commit > state.log.last) enterRecovering(state);
   else commitTo(state, Math.min(message.commit, state.trusted));
@@ -71,8 +71,9 @@ export function onHeartbeat(state: State, message: Heartbeat): void {
 }
 
 /**
- * Tells a leader of an earlier term what term it is, by refusing what can never be refused: the
- * beginning. It echoes nothing, as numbers of an earlier term may mean something else by now.
+ * Sends the current term to a stale leader, as a rejection of index 0, which is never rejected
+ * otherwise. The read sequence and timestamp are not echoed, because the leader could misinterpret
+ * them in a later term.
  */
 export function tellTerm(state: State, message: Append | Heartbeat): void {
   state.outbox.sendAfter(state.writes.hardStateTicket, {
@@ -90,8 +91,8 @@ export function tellTerm(state: State, message: Append | Heartbeat): void {
 }
 
 /**
- * Appends what is new. Truncates only at a real conflict: a delayed, shorter append must not take
- * away entries that were acknowledged since (openraft lost a committed entry that way).
+ * Appends the entries that are new. Truncates only on a term conflict: a delayed, shorter append
+ * must not remove entries acknowledged since (openraft lost a committed entry that way).
  */
 function store(state: State, entries: readonly Entry[]): void {
   const { log } = state;
@@ -113,7 +114,7 @@ function store(state: State, entries: readonly Entry[]): void {
 function refuse(state: State, message: Append): void {
   const { previous } = message;
   if (previous.index === state.commit) {
-    const reason = `Entry ${previous.index} is committed, and is another one at ${message.from}`;
+    const reason = `Entry ${previous.index} is committed but differs on node ${message.from}`;
     state.outbox.protocolError(message.from, reason);
     return;
   }
@@ -122,16 +123,16 @@ function refuse(state: State, message: Append): void {
   reply(state, message, { index: previous.index, hint: { index, term } });
 }
 
-/** Why an append below our commit index cannot be from a legitimate leader; null when it can. */
+/** Returns an error message if the append conflicts with a committed entry, else null. */
 function contradicts(state: State, { previous, entries, from }: Append): string | null {
   const end = Math.min(state.commit, previous.index + entries.length);
   const theirs = entries[end - previous.index - 1];
   const ours = state.log.term(end);
   if (theirs === undefined || ours === null || theirs.term === ours) return null;
-  return `Entry ${end} is committed, and is another one at ${from}`;
+  return `Entry ${end} is committed but differs on node ${from}`;
 }
 
-/** Promises that we have what we say: leaves when that, and the term, are durable. */
+/** Replies to an append once the acknowledged entries and the current term are durable. */
 function reply(
   state: State,
   message: Append,

@@ -27,7 +27,7 @@ test('D6: a transfer ends the lease, and so does a TimeoutNow that may still arr
   assert.ok(cluster.propose('n1', 'a').ok, 'the transfer was given up');
   cluster.run(200);
   assert.deepEqual(leasesOf(cluster), [], 'the lease was not taken up again');
-  // This is why: the late message makes n2 a leader although everybody hears n1.
+  // The delayed TimeoutNow elects n2, although all nodes heard from n1 recently.
   cluster.partition(['n1'], ['n2', 'n3']);
   cluster.step({ ...late });
   cluster.stabilize();
@@ -37,7 +37,7 @@ test('D6: a transfer ends the lease, and so does a TimeoutNow that may still arr
   );
 });
 
-test('D7: a lease is over before anybody else can be elected, whenever quorums are checked', () => {
+test('D7: a lease expires before another leader can be elected', () => {
   const cluster = Cluster.of(3, { leases: true });
   cluster.elect('n1');
   cluster.run(350);
@@ -52,7 +52,7 @@ test('D7: a lease is over before anybody else can be elected, whenever quorums a
   assert.ok(leasesOf(cluster).length <= 1);
 });
 
-test('D8: a voter that restarts keeps the promise it may have made', () => {
+test('D8: a restarted voter does not vote while a lease may still be valid', () => {
   const cluster = Cluster.of(3, { leases: true });
   cluster.elect('n1');
   cluster.run(300);
@@ -64,26 +64,26 @@ test('D8: a voter that restarts keeps the promise it may have made', () => {
   cluster.step({ kind: 'vote', from: 'n3', to: 'n2', term: 2, last, transfer: false });
   assert.deepEqual(cluster.wire, []);
   assert.equal(cluster.get('n2').raft.currentTerm, 1);
-  // An election timeout later it is free.
+  // After an election timeout it may vote again.
   cluster.now += ET;
   cluster.step({ kind: 'pre-vote', from: 'n3', to: 'n2', term: 2, last });
   assert.equal(cluster.wire.length, 1);
 });
 
-test('D9: a pause of the leader counts as time: its lease ends by the clock at the check', () => {
+test('D9: a lease expires even while the leader is paused', () => {
   const cluster = Cluster.of(3, { leases: true });
   cluster.elect('n1');
   cluster.run(100);
   const { raft } = cluster.get('n1');
   assert.ok(raft.leaseValid(cluster.now));
-  // No tick came in between; the question brings the time with it.
+  // There was no tick, so `leaseValid` must use the time that it is passed.
   assert.ok(!raft.leaseValid(cluster.now + ET));
 });
 
-test('a lost connection makes nobody stand while a lease may rest on its silence', () => {
+test('a lost connection does not start an election while a lease may be valid', () => {
   const cluster = Cluster.of(3, { leases: true, fastFailover: true });
   cluster.elect('n1');
-  // n3 has not heard the leader for long and would vote; the lease rests on n2 alone.
+  // n3 has lost contact with the leader and would vote, so the lease depends on n2 alone.
   cluster.cut('n1', 'n3');
   cluster.cut('n3', 'n1');
   cluster.run(3000);
@@ -97,7 +97,7 @@ test('a lost connection makes nobody stand while a lease may rest on its silence
   }
 });
 
-test('a lease counts from when the answered message was sent, not from the answer', () => {
+test('a lease starts when the leader sent its message, not when the reply arrived', () => {
   const cluster = Cluster.of(3, { leases: true });
   cluster.elect('n1');
   cluster.run(1000);
@@ -112,7 +112,7 @@ test('a lease counts from when the answered message was sent, not from the answe
   assert.ok(!raft.leaseValid(sentAt + 900));
 });
 
-test('leaseValid() needs the option, the role and an entry of the term', () => {
+test('leaseValid() requires the option, leadership and a commit in the current term', () => {
   const plain = Cluster.of(3);
   plain.elect('n1');
   plain.run(100);

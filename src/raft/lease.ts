@@ -4,16 +4,18 @@ import { quorumValue } from './quorum.ts';
 import type { State } from './state.ts';
 
 /**
- * How much of the election timeout a lease lasts: clocks may run 5 % apart (thesis 6.4.1), and 5 %
- * more for what we did not think of.
+ * Lease duration as a fraction of the election timeout. It allows for 5% clock drift (thesis 6.4.1)
+ * plus a 5% safety margin.
  */
 const LEASE_SHARE = 0.9;
 
 /**
- * Whether no other leader can exist at `now`: a quorum answered messages sent less than a lease
- * ago, and whoever hears a leader votes for nobody else for an election timeout. Only this node's
- * clock is used. Void during a transfer, and for the rest of the term once TimeoutNow left: that
- * message, delayed, makes a voter break the promise (etcd-io/raft #99, raft-rs #234).
+ * Whether the leader holds a lease at `now`, so that no other leader can exist. It does if a quorum
+ * answered messages sent within the lease duration, because followers do not vote for one election
+ * timeout after hearing from a leader. Only this node's clock is used.
+ *
+ * There is no lease during a transfer, or for the rest of the term after TimeoutNow was sent: a
+ * delayed TimeoutNow can start an election at any time (etcd-io/raft #99, raft-rs #234).
  */
 export function leaseValid(state: State, now: number): boolean {
   const { role, settings } = state;

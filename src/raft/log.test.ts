@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import type { Entry, Position } from './entry.ts';
 import { Log, entryBytes } from './log.ts';
 
-/** The same as an array from index 0 to the end, everything by looking at every element. */
+/** A reference implementation of `Log`, using a plain array and linear scans. */
 class Twin {
   start: Position = { index: 0, term: 0 };
   entries: Entry[] = [];
@@ -57,7 +57,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   }),
 );
 
-test('R20: Log is a sequence like any array, also at both ends', () => {
+test('R20: Log behaves like a plain array, including at its boundaries', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 25 }), (steps) => {
       const log = new Log({ index: 0, term: 0 }, []);
@@ -121,7 +121,7 @@ function compare(log: Log, twin: Twin): void {
   }
 }
 
-test('Log.append() refuses a gap and a term that goes back', () => {
+test('Log.append() rejects an index gap and a decreasing term', () => {
   const entry = (index: number, term: number): Entry => ({
     index,
     term,

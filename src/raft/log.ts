@@ -3,32 +3,32 @@ import { lastWhere } from '../base/search.ts';
 import { EntryData } from './entry-data.ts';
 import type { Entry, EntryKind, Index, Position, Term } from './entry.ts';
 
-/** What an entry costs beside its data, in memory and, about, on the wire. */
+/** Approximate size of an entry excluding its data, in memory and on the wire. */
 const ENTRY_OVERHEAD_BYTES = 24;
 
 const KINDS: readonly EntryKind[] = ['normal', 'config', 'noop'];
 
-/** Bytes an entry counts against limits. */
+/** Returns the size of an entry, including overhead, as used for byte limits. */
 export function entryBytes(entry: Entry): number {
   return entry.data.length + ENTRY_OVERHEAD_BYTES;
 }
 
 /**
- * The sequence of entries since the last compaction, in memory.
+ * The in-memory log: the entries since the last compaction.
  *
- * What holds: indices are consecutive from `start.index + 1`; terms never decrease; everything at
- * or below `start` is in a durable machine state. Ranges are written (after, through].
+ * Invariants: indices are consecutive from `start.index + 1`; terms never decrease; the state
+ * machine has durably applied all entries up to `start`. Ranges are written (after, through].
  */
 export class Log {
   #start: Position;
   #data = new EntryData();
-  /** Of each entry: where its data ends, its term, and its kind. */
+  /** Parallel arrays with each entry's data end position, term and kind. */
   readonly #ends: number[] = [];
   readonly #terms: Term[] = [];
   readonly #kinds: number[] = [];
   /** Where the data of the first entry begins. */
   #dataStart = 0;
-  /** The last range asked for: the disk and every follower usually want the same one. */
+  /** Caches the last range read, since the disk and all followers usually need the same one. */
   #memo: { after: Index; through: Index; entries: readonly Entry[] } | null = null;
 
   constructor(start: Position, entries: readonly Entry[]) {
@@ -36,7 +36,7 @@ export class Log {
     this.append(entries, 0);
   }
 
-  /** Where the log starts: the last entry it does not hold any more. */
+  /** The position of the last compacted entry, just before the first entry in the log. */
   get start(): Position {
     return this.#start;
   }
@@ -55,18 +55,18 @@ export class Log {
     return term === undefined ? this.#start : { index: this.last, term };
   }
 
-  /** Term at an index from `start.index` to `last`; null outside. */
+  /** Returns the term at `index`, or null if it is outside `start.index` to `last`. */
   term(index: Index): Term | null {
     if (index === this.#start.index) return this.#start.term;
     return this.#terms[index - this.first] ?? null;
   }
 
-  /** Whether the entry at that index has that term. */
+  /** Whether the log's entry at `position.index` has the term `position.term`. */
   matches(position: Position): boolean {
     return this.term(position.index) === position.term;
   }
 
-  /** The entries of (after, through], all of which must be held. The array is shared: read only. */
+  /** Returns the entries in (after, through], which must exist. Do not modify the shared array. */
   entries(after: Index, through: Index): readonly Entry[] {
     assert(
       after >= this.#start.index && through <= this.last && after <= through,
@@ -88,12 +88,12 @@ export class Log {
     return entries;
   }
 
-  /** Bytes of (after, through]. */
+  /** Returns the total size in bytes of the entries in (after, through]. */
   bytes(after: Index, through: Index): number {
     return this.#end(through) - this.#end(after);
   }
 
-  /** The furthest index that (after, it] stays within `bytesMax`; at least one entry. */
+  /** Returns the highest index such that (after, index] fits in `bytesMax`; at least one entry. */
   throughWithin(after: Index, bytesMax: number): Index {
     const limit = this.#end(after) + bytesMax;
     if (this.#end(this.last) <= limit) return this.last;
@@ -120,7 +120,7 @@ export class Log {
     }
   }
 
-  /** Forgets everything from `index` on. */
+  /** Removes the entries at and after `index`. */
   truncate(index: Index): void {
     assert(
       index >= this.first && index <= this.last,
@@ -130,7 +130,7 @@ export class Log {
     this.#keep(0, index - this.first);
   }
 
-  /** Forgets everything up to `index`. */
+  /** Removes the entries up to and including `index`. */
   compact(index: Index): void {
     const term = this.term(index);
     assert(term !== null, () => `Cannot compact to ${index}: the log ends at ${this.last}`);
@@ -141,7 +141,7 @@ export class Log {
     this.#start = { index, term };
   }
 
-  /** Forgets everything: the log now starts after a machine state that came from elsewhere. */
+  /** Empties the log and restarts it after `start`, the position of an installed snapshot. */
   reset(start: Position): void {
     this.#start = start;
     this.#data = new EntryData();
@@ -162,7 +162,7 @@ export class Log {
     });
   }
 
-  /** Keeps what is known of the entries at places from `from` to `to`. */
+  /** Keeps only the entry metadata at array offsets [from, to). */
   #keep(from: number, to: number): void {
     for (const list of [this.#ends, this.#terms, this.#kinds]) {
       list.length = to;
@@ -171,7 +171,7 @@ export class Log {
     this.#memo = null;
   }
 
-  /** Bytes that count against limits, up to and including an entry; only differences matter. */
+  /** Returns the cumulative size of the entries up to `index`. Only differences are meaningful. */
   #end(index: Index): number {
     return this.#dataEnd(index) + index * ENTRY_OVERHEAD_BYTES;
   }

@@ -27,7 +27,7 @@ test('M1: two leaders of four servers cannot each change the configuration', () 
   cluster.elect('n1');
   cluster.partition(['n1'], ['n2', 'n3', 'n4']);
   assert.ok(change(cluster, 'n1', { kind: 'remove', id: 'n4' }).ok);
-  // n2 leads term 2 with n3 and n4. Before its no-op is committed it may not derive a sibling.
+  // n3 and n4 elect n2 in term 2. It may not change the configuration until its no-op commits.
   cluster.timeout('n2');
   cluster.deliver({ kind: 'pre-vote' });
   cluster.deliver({ kind: 'pre-vote-reply' });
@@ -35,7 +35,7 @@ test('M1: two leaders of four servers cannot each change the configuration', () 
   cluster.deliver({ kind: 'vote-reply' });
   assert.equal(cluster.role('n2'), 'leader');
   assert.equal(reasonOf(change(cluster, 'n2', { kind: 'remove', id: 'n1' })), 'not-ready');
-  // Once it is, n3 and n4 hold an entry of term 2 and n1 cannot be elected by any of them.
+  // After that commit, n3 and n4 have an entry of term 2 and will not vote for n1.
   cluster.stabilize();
   assert.ok(change(cluster, 'n2', { kind: 'remove', id: 'n1' }).ok);
   cluster.run(3000);
@@ -49,7 +49,7 @@ test('M1: two leaders of four servers cannot each change the configuration', () 
   assert.deepEqual(cluster.get('n2').raft.config.voters, ['n2', 'n3', 'n4']);
 });
 
-test('M2: truncating the only configuration since a compaction leaves that of the mark', () => {
+test('M2: truncating the only configuration entry restores the compacted configuration', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   assert.ok(change(cluster, 'n1', { kind: 'add-learner', member: memberOf('n4') }).ok);
@@ -66,7 +66,7 @@ test('M2: truncating the only configuration since a compaction leaves that of th
   assert.equal(configIndex, 2);
 });
 
-test('M3: a node that restarts in a joint configuration needs both halves', () => {
+test('M3: a node that restarts in a joint configuration needs both majorities', () => {
   const joint = { ...configOf(['n1', 'n2', 'n3']), votersOutgoing: ['n1', 'n4', 'n5'] };
   const data = encodeConfig({ ...joint, autoLeave: true });
   const entry: Entry = { index: 1, term: 1, kind: 'config', data };
@@ -86,7 +86,7 @@ test('M3: a node that restarts in a joint configuration needs both halves', () =
   assert.deepEqual(leader?.raft.config.votersOutgoing, []);
 });
 
-test('M3: a joint configuration in the mark counts as well', () => {
+test('M3: a joint configuration is also restored from a snapshot mark', () => {
   const joint = { ...configOf(['n1', 'n2']), votersOutgoing: ['n3', 'n4'] };
   const restored = {
     ...emptyImage(),
@@ -115,7 +115,7 @@ test('M4: concurrent changes are refused, and a joint configuration is always le
   cluster.run(100);
   const promote = ['n4', 'n5'].map((id): ConfigStep => ({ kind: 'promote', id }));
   assert.ok(change(cluster, 'n1', ...promote, { kind: 'remove', id: 'n1' }).ok);
-  // Committed in both halves, left by itself: refused until that is committed as well.
+  // The joint configuration is committed. Changes are rejected until the final one commits too.
   assert.equal(reasonOf(change(cluster, 'n1', { kind: 'remove', id: 'n2' })), 'pending');
   cluster.deliver({ from: 'n1', kind: 'append' });
   cluster.deliver({ to: 'n1' });
@@ -126,7 +126,7 @@ test('M4: concurrent changes are refused, and a joint configuration is always le
   assert.deepEqual(leader?.raft.config.voters, ['n2', 'n3', 'n4', 'n5']);
 });
 
-test('M5: a leader that removed itself tells the commit before it goes', () => {
+test('M5: a leader that removes itself sends the commit index before stepping down', () => {
   const cluster = Cluster.of(3, { commitNoticeDelayMs: 1000 });
   cluster.elect('n1');
   cluster.run(1000);
@@ -136,7 +136,7 @@ test('M5: a leader that removed itself tells the commit before it goes', () => {
   assert.equal(cluster.role('n1'), 'learner');
   cluster.deliver({ from: 'n1', kind: 'append' });
   for (const id of ['n2', 'n3']) assert.equal(cluster.get(id).raft.commit, 2);
-  // And somebody stands at once.
+  // A successor starts an election immediately.
   cluster.stabilize();
   assert.equal(cluster.leaders().length, 1);
 });
@@ -155,7 +155,7 @@ test('M6: a leader that removed itself does not count itself', () => {
   );
 });
 
-test('M7: a learner is replicated to through changes of others', () => {
+test('M7: a learner keeps receiving entries while other members change', () => {
   const cluster = Cluster.of(3);
   cluster.add('n4', emptyImage());
   cluster.elect('n1');
@@ -169,8 +169,8 @@ test('M7: a learner is replicated to through changes of others', () => {
 });
 
 test('M8: of two voters one may remove the other while that one is down', () => {
-  // The configuration counts from its append: the remaining voter is a quorum by itself. etcd, with
-  // configurations that count from their application, cannot do this (#12359).
+  // The configuration takes effect when appended, so the remaining voter is a quorum. etcd cannot
+  // do this, because its configurations take effect when applied (#12359).
   const cluster = Cluster.of(2);
   cluster.elect('n1');
   cluster.crash('n2');
@@ -184,7 +184,7 @@ test('M8: of two voters one may remove the other while that one is down', () => 
   assert.deepEqual([cluster.role('n1'), cluster.get('n1').raft.currentTerm], ['leader', 1]);
 });
 
-test('M9: an empty new node does not lower the availability: it comes as a learner', () => {
+test('M9: a new node joins as a learner and does not reduce availability', () => {
   const cluster = Cluster.of(3);
   cluster.add('n4', emptyImage());
   cluster.elect('n1');
@@ -232,7 +232,7 @@ test('M13: a voter that the others need for a majority cannot be removed', () =>
   assert.ok(change(cluster, 'n1', { kind: 'remove', id: 'n2' }).ok, 'who is down can go');
 });
 
-test('a removed follower is told, and then spoken to no more', () => {
+test('a removed follower learns of its removal and then receives no more messages', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   assert.ok(change(cluster, 'n1', { kind: 'remove', id: 'n3' }).ok);
@@ -247,7 +247,7 @@ test('a removed follower is told, and then spoken to no more', () => {
       .progress.map(({ id }) => id),
     ['n2'],
   );
-  // It knows, so it does not ask for votes.
+  // n3 knows that it was removed, so it does not request votes.
   cluster.run(20_000);
   assert.equal(cluster.role('n3'), 'learner');
   const proposal = cluster.propose('n3', 'a');
@@ -271,7 +271,7 @@ test('a node that waits to be added takes no part in elections', () => {
   assert.equal(cluster.get('n4').raft.currentTerm, 0);
 });
 
-test('a voter whose removal only it knows stands, so that two voters are not stuck', () => {
+test('a voter whose removal is uncommitted campaigns, so that two voters do not deadlock', () => {
   const cluster = Cluster.of(2);
   cluster.elect('n1');
   cluster.partition(['n1'], ['n2']);

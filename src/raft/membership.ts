@@ -5,9 +5,8 @@ import { isJoint, participants } from './quorum.ts';
 import type { Leader, State } from './state.ts';
 
 /**
- * Makes the leader talk to who is in the configuration now. Those who left hear of it: they stay
- * until they were told that the configuration without them is committed, and then go quiet
- * instead of asking for votes.
+ * Updates the leader's peers to match the current configuration. A removed peer is kept until it
+ * has been told that its removal is committed, so that it does not start elections.
  */
 export function syncPeers(state: State, leader: Leader): void {
   const ids = participants(state.config);
@@ -18,15 +17,15 @@ export function syncPeers(state: State, leader: Leader): void {
   for (const id of ids) {
     if (id === state.id || leader.peers.has(id)) continue;
     const progress = new Progress(id, state.log.last + 1);
-    // Without this a quorum check right after would count a member that had no time to answer.
+    // Otherwise the next quorum check could count the new member as down before it can respond.
     progress.recentlyActive = true;
     leader.peers.set(id, progress);
   }
 }
 
 /**
- * What a committed configuration asks of the leader: leave a joint one, or leave office. Returns
- * whether the configuration in force changed.
+ * Acts on a committed configuration: leaves a joint configuration, or prepares to step down if the
+ * leader is no longer a voter. Returns whether the current configuration changed.
  */
 export function afterConfigCommitted(state: State, leader: Leader): boolean {
   if (state.configPending) return false;
@@ -40,7 +39,7 @@ export function afterConfigCommitted(state: State, leader: Leader): boolean {
   return false;
 }
 
-/** Forgets a removed peer that knows, or that is not there to be told. */
+/** Drops removed peers that were told of their removal and, with `silentToo`, inactive ones. */
 export function dropRemoved(state: State, leader: Leader, silentToo: boolean): void {
   for (const progress of leader.peers.values()) {
     const { removedAt } = progress;

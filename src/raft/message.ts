@@ -1,15 +1,15 @@
 import type { NodeId } from '../base/ids.ts';
 import type { Entry, Index, Position, Term } from './entry.ts';
 
-/** What every message between two cores of one group carries. */
+/** The fields common to all Raft messages. */
 interface Envelope {
   readonly from: NodeId;
   readonly to: NodeId;
-  /** The sender's term; of a pre-vote and a granted answer to it, the term asked for. */
+  /** The sender's term. In a pre-vote request or grant, the proposed next term. */
   readonly term: Term;
 }
 
-/** The messages of the protocol; one kind each, no field with two meanings. */
+/** Any message of the Raft protocol, distinguished by `kind`. */
 export type Message =
   | PreVote
   | PreVoteReply
@@ -23,73 +23,73 @@ export type Message =
   | ReadRequest
   | ReadReply;
 
-/** Would you vote for me? Changes nothing at anyone (thesis 9.6). */
+/** Asks whether the receiver would vote for the sender. Changes no term or vote (thesis 9.6). */
 export interface PreVote extends Envelope {
   readonly kind: 'pre-vote';
   readonly last: Position;
 }
 
-/** Whether the sender would. */
+/** The response to a pre-vote request. */
 export interface PreVoteReply extends Envelope {
   readonly kind: 'pre-vote-reply';
   readonly granted: boolean;
 }
 
-/** Vote for me (Raft §5.2). */
+/** A candidate's request for a vote (Raft §5.2). */
 export interface Vote extends Envelope {
   readonly kind: 'vote';
   readonly last: Position;
-  /** Set by a leadership transfer: asks those who hear a leader too (thesis 4.2.3). */
+  /** Set in a leadership transfer: receivers vote even if their leader is alive (thesis 4.2.3). */
   readonly transfer: boolean;
 }
 
-/** Whether the sender did. */
+/** The response to a vote request. */
 export interface VoteReply extends Envelope {
   readonly kind: 'vote-reply';
   readonly granted: boolean;
 }
 
-/** Replication (Raft §5.3). Without entries it probes, or tells the commit index. */
+/** Replicates entries (Raft §5.3). An empty append is a probe or a commit index update. */
 export interface Append extends Envelope {
   readonly kind: 'append';
   readonly previous: Position;
   readonly entries: readonly Entry[];
   readonly commit: Index;
-  /** Latest round of reads at the leader when this was sent; echoed. */
+  /** The number of the leader's latest read round. The reply echoes it. */
   readonly readSequence: number;
-  /** The leader's monotonic clock at or before sending this; echoed, for leases. */
+  /** The leader's monotonic time at or before sending. The reply echoes it, for leases. */
   readonly sentAtMs: number;
 }
 
-/** How far the logs are equal, or where to look (Raft §5.3). */
+/** Acknowledges an append, or rejects it with a hint for the retry (Raft §5.3). */
 export interface AppendReply extends Envelope {
   readonly kind: 'append-reply';
   /**
-   * Accepted: the last index known equal. Rejected: the previous index that did not match; index 0,
-   * which cannot be rejected, says only that the receiver's term is old.
+   * If accepted, the last index known to match the leader's log. If rejected, the `previous` index
+   * that did not match. A rejection of index 0 only tells the receiver that its term is stale.
    */
   readonly index: Index;
-  /** Null when accepted; else where the leader should look next. */
+  /** Null if accepted; otherwise the position that the leader should probe next. */
   readonly hint: Position | null;
-  /** The follower may have lost entries it acknowledged: do not count it. */
+  /** The follower may have lost acknowledged entries and must not count towards a quorum. */
   readonly recovering: boolean;
-  /** Whether it can lead like any other; see `Fitness`. */
+  /** Whether the follower is suitable as leader; see `Fitness`. */
   readonly fit: boolean;
-  /** 0, like `sentAtMs`, when nothing is echoed. */
+  /** Echoed from the append, like `sentAtMs`. Both are 0 if there is nothing to echo. */
   readonly readSequence: number;
   readonly sentAtMs: number;
 }
 
-/** The leader is there; overtakes bulk data, waits for no disk. */
+/** Tells a follower that the leader is alive. Does not wait for bulk data or disk writes. */
 export interface Heartbeat extends Envelope {
   readonly kind: 'heartbeat';
-  /** Never beyond what the receiver acknowledged. */
+  /** The commit index, capped at the last index that the receiver acknowledged. */
   readonly commit: Index;
   readonly readSequence: number;
   readonly sentAtMs: number;
 }
 
-/** The sender is there, and follows. */
+/** Confirms that the follower is alive and still recognizes the leader. */
 export interface HeartbeatReply extends Envelope {
   readonly kind: 'heartbeat-reply';
   readonly recovering: boolean;
@@ -98,23 +98,23 @@ export interface HeartbeatReply extends Envelope {
   readonly sentAtMs: number;
 }
 
-/** Stand for election now, without a pre-vote (thesis 3.10). */
+/** Tells the receiver to start an election now, without a pre-vote (thesis 3.10). */
 export interface TimeoutNow extends Envelope {
   readonly kind: 'timeout-now';
   readonly lastIndex: Index;
 }
 
-/** A follower asks the leader for an index that covers everything committed before. */
+/** A follower's request for a read index, which covers all entries committed so far. */
 export interface ReadRequest extends Envelope {
   readonly kind: 'read-request';
   /** Never reused by this follower (etcd #20418). */
   readonly requestId: number;
 }
 
-/** The index to wait for (thesis 6.4). */
+/** The leader's response with the index that must be applied before reading (thesis 6.4). */
 export interface ReadReply extends Envelope {
   readonly kind: 'read-reply';
   readonly requestId: number;
-  /** Null: not leader any more, ask again. */
+  /** Null if the sender is no longer the leader; the read must be retried. */
   readonly index: Index | null;
 }

@@ -22,7 +22,7 @@ const WEATHERS: Record<string, Weather> = {
 };
 
 for (const [name, weather] of Object.entries(WEATHERS)) {
-  test(`a group keeps its promises under any schedule: ${name}`, () => {
+  test(`the Raft guarantees hold under random schedules: ${name}`, () => {
     const seeds = Number(process.env['RAFT_SEEDS'] ?? 350);
     const first = Number(process.env['RAFT_FIRST_SEED'] ?? 1);
     const total = { elections: 0, commits: 0, reads: 0 };
@@ -32,7 +32,7 @@ for (const [name, weather] of Object.entries(WEATHERS)) {
       total.commits += counts.commits;
       total.reads += counts.reads;
     }
-    // A run in which nothing happens proves nothing.
+    // Check that the runs actually exercised elections and commits.
     assert.ok(total.elections > seeds, `${total.elections} elections`);
     assert.ok(total.commits > seeds, `${total.commits} commits`);
     assert.ok(total.reads > seeds, `${total.reads} reads`);
@@ -44,7 +44,7 @@ function run(seed: number, weather: Weather): World['oracle'] {
   try {
     for (let step = 0; step < STEPS; step++) world.act();
     world.settle(600);
-    // Whoever lost entries for good may keep the group from going on, but never lets it go wrong.
+    // Permanent data loss may stop progress, so only safety is checked with lossy disks.
     if (!weather.lossy) checkSettled(world);
   } catch (cause) {
     throw new Error(`Seed ${seed} fails: ${String(cause)}`, { cause });
@@ -52,7 +52,7 @@ function run(seed: number, weather: Weather): World['oracle'] {
   return world.oracle;
 }
 
-/** Liveness: with everybody there, there is one leader, and all that it leads are where it is. */
+/** Checks liveness: once all faults end, there is one leader and its followers have caught up. */
 function checkSettled(world: World): void {
   const states = world.members.map((member) => member.raft.status());
   const leaders = states.filter(({ role }) => role === 'leader');

@@ -1,54 +1,55 @@
 import { assert } from '../base/assert.ts';
 import type { GroupId, NodeId } from '../base/ids.ts';
 
-/** What a core is told when it is made. Times are milliseconds of the `now` passed in. */
+/** Options of the Raft core. Times are milliseconds on the clock that supplies `now`. */
 export interface RaftOptions {
   readonly id: NodeId;
   readonly group: GroupId;
   /**
-   * A follower that hears nothing for a time drawn from [this, twice this) stands for election.
-   * More than ten heartbeats and longer than the longest stall of the event loop. 1000. Equal on
-   * all nodes of a group.
+   * A follower starts an election after a random time between one and two times this value without
+   * a message from the leader. It should exceed ten heartbeat intervals and the longest event loop
+   * stall, and must be equal on all nodes of a group. Default: 1000.
    */
   readonly electionTimeoutMs?: number;
-  /** A leader speaks to everyone at least this often. 100. */
+  /** Interval between the leader's heartbeats. Default: 100. */
   readonly heartbeatIntervalMs?: number;
-  /** Entries in one append, unless a single entry is larger. 1 MiB. */
+  /** Maximum bytes of entries in one append, unless a single entry is larger. Default: 1 MiB. */
   readonly appendBytesMax?: number;
   /**
-   * Appends a follower has not answered yet. 2: longer pipelines only prevent batching on a LAN
-   * (hashicorp/raft #541); 8 for round trips above 5 ms.
+   * Maximum unacknowledged appends per follower. Default: 2, because a longer pipeline only
+   * prevents batching on a LAN (hashicorp/raft #541). Use 8 for round trips above 5 ms.
    */
   readonly windowMessages?: number;
-  /** Bytes a follower has not answered yet. 4 MiB. */
+  /** Maximum unacknowledged bytes per follower. Default: 4 MiB. */
   readonly windowBytes?: number;
-  /** Proposals are refused while more than this waits for a quorum. 64 MiB. */
+  /** Proposals are rejected while more than this many bytes are uncommitted. Default: 64 MiB. */
   readonly uncommittedBytesMax?: number;
   /**
-   * How long a commit may wait for an append to ride on before followers are told by a message of
-   * its own. 5: at one client it saves every follower a wake-up per write. 0 tells at once.
+   * How long the leader waits for an append that can carry a new commit index before it sends a
+   * separate message. 0 sends it immediately. Default: 5, which saves each follower one wake-up per
+   * write when there is a single client.
    */
   readonly commitNoticeDelayMs?: number;
-  /** Reads may be answered without a round trip while a quorum's promise lasts. Off. */
+  /** Lets the leader serve reads without a round trip while it holds a lease. Default: false. */
   readonly leases?: boolean;
   /**
-   * A closed connection to the leader's process starts a pre-vote without waiting for the election
-   * timeout. On; impossible together with `leases`, whose promise it would break.
+   * Starts a pre-vote when the connection to the leader closes, without waiting for the election
+   * timeout. Default: true. Always off with `leases`, which it would make unsafe.
    */
   readonly fastFailover?: boolean;
   /**
-   * The random part of that start, so that the followers of a killed leader do not all stand at
-   * once. 15: several round trips and disk syncs wide, and still far below a person's notice.
+   * Delay between the campaigns of successive followers in a fast failover, so that they do not all
+   * campaign at once. Default: 15, enough for several round trips and disk syncs.
    */
   readonly failoverDelayMs?: number;
 }
 
-/** Complete options: nothing inside the core is optional. */
+/** The options with all defaults filled in. */
 export type Settings = Required<RaftOptions>;
 
 const MEBIBYTE = 1024 * 1024;
 
-/** Completes and checks options. */
+/** Fills in defaults and validates the options. */
 export function completeOptions(options: RaftOptions): Settings {
   const leases = options.leases ?? false;
   const settings: Settings = {
@@ -72,14 +73,14 @@ export function completeOptions(options: RaftOptions): Settings {
       `Heartbeats every ${settings.heartbeatIntervalMs} ms do not fit an election timeout of ` +
       `${settings.electionTimeoutMs} ms`,
   );
-  assert(settings.windowMessages >= 1, () => `A window of ${settings.windowMessages} messages`);
+  assert(settings.windowMessages >= 1, () => `Invalid windowMessages: ${settings.windowMessages}`);
   assert(
     settings.appendBytesMax > 0 && settings.windowBytes > 0 && settings.uncommittedBytesMax > 0,
-    () => 'A limit of zero bytes lets nothing through',
+    () => 'Byte limits must be positive',
   );
   assert(
     settings.commitNoticeDelayMs >= 0 && settings.failoverDelayMs >= 0,
-    () => 'A delay is not negative',
+    () => 'Delays must not be negative',
   );
   return settings;
 }

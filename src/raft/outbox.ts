@@ -3,21 +3,21 @@ import type { Effects, SnapshotRequest } from './effects.ts';
 import type { Index } from './entry.ts';
 import type { Message } from './message.ts';
 
-/** An answer to a follower's read; leaves after the appends that tell it the commit index. */
+/** A response to a follower's read request. Sent after the appends that carry the commit index. */
 export interface ReadAnswer {
   readonly to: NodeId;
   readonly requestId: number;
   readonly index: Index | null;
 }
 
-/** The effects that are lists. */
+/** The array fields of `Effects`, made mutable. */
 type Lists<Sent> = {
   -readonly [
     Name in keyof Effects as Effects[Name] extends readonly unknown[] ? Name : never
   ]: Effects<Sent>[Name] extends readonly (infer Effect)[] ? Effect[] : never;
 };
 
-/** All lists of `Effects`: a new one needs a line here and nothing else. */
+/** Returns an empty array for each array field of `Effects`. Add new fields here. */
 export function noEffects<Sent = Message>(): Lists<Sent> {
   return {
     sendNow: [],
@@ -29,7 +29,7 @@ export function noEffects<Sent = Message>(): Lists<Sent> {
   };
 }
 
-/** Effects collected since the last drain. */
+/** Collects effects until the next call of `takeEffects`. */
 export class Outbox<Sent = Message> {
   #lists: Lists<Sent> = noEffects();
   #isEmpty = true;
@@ -39,12 +39,12 @@ export class Outbox<Sent = Message> {
     this.#filled.sendNow.push(message);
   }
 
-  /** `ticket` may be done already; the drain sorts that out. */
+  /** Queues a message to send once the write `ticket` is durable, which it may already be. */
   sendAfter(ticket: number, message: Sent): void {
     this.#filled.sendAfter.push({ ticket, message });
   }
 
-  /** Promises of an earlier term are not worth keeping; losing a message is always safe. */
+  /** Drops the messages that wait for a write, on a term change. Raft tolerates lost messages. */
   dropDeferred(): void {
     this.#lists.sendAfter.length = 0;
   }
@@ -77,7 +77,7 @@ export class Outbox<Sent = Message> {
     this.#filled.protocolErrors.push({ from, reason });
   }
 
-  /** Hands everything over; null when there is nothing. */
+  /** Returns and clears the collected effects; null if there are none. */
   take(done: number): Lists<Sent> | null {
     if (this.#isEmpty) return null;
     const lists = this.#lists;
@@ -91,7 +91,7 @@ export class Outbox<Sent = Message> {
     return lists;
   }
 
-  /** The lists, for something to be added. */
+  /** Marks the outbox as non-empty and returns its lists, so that the caller can add an effect. */
   get #filled(): Lists<Sent> {
     this.#isEmpty = false;
     return this.#lists;

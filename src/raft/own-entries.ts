@@ -9,7 +9,7 @@ export function appendCommands(state: State, payloads: readonly Uint8Array[]): I
   return append(state, 'normal', payloads);
 }
 
-/** Appends the first word of a new leader (thesis 6.4): it commits what came before. */
+/** Appends a new leader's no-op entry, whose commit also commits earlier entries (thesis 6.4). */
 export function appendNoop(state: State): Index {
   return append(state, 'noop', [NO_BYTES]);
 }

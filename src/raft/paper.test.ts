@@ -6,8 +6,8 @@ import type { Message } from './message.ts';
 import { Cluster, bytesOf, configOf, logOf } from './testing/cluster.suite.ts';
 import { emptyImage } from './testing/member.suite.ts';
 
-// One test per sentence of "In Search of an Understandable Consensus Algorithm (Extended Version)",
-// each with its section, each in three parts: set up, do, look.
+// One test per statement in "In Search of an Understandable Consensus Algorithm (Extended
+// Version)". Each title starts with the section number.
 
 const ZERO = { index: 0, term: 0 };
 const ECHO = { readSequence: 0, sentAtMs: 0 };
@@ -22,7 +22,7 @@ function vote(term: number, from: string, last = ZERO): Message {
   return { kind: 'vote', from, to: 'n1', term, last, transfer: true };
 }
 
-/** n1 in the role wanted, at term 1 or, for a follower, 0. */
+/** Returns a cluster in which n1 has the given role, in term 1 (term 0 for a follower). */
 function inRole(role: string): Cluster {
   const cluster = Cluster.of(3);
   if (role === 'follower') return cluster;
@@ -204,7 +204,7 @@ test('§5.3: the leader appends the command as a new entry and sends it to each 
   ]);
 });
 
-test('§5.3: an entry is committed once the leader has it on a majority, whichever that is', () => {
+test('§5.3: an entry is committed once it is replicated on any majority', () => {
   for (const size of [2, 3, 4, 5]) {
     for (let holders = 1; holders <= size; holders++) {
       const cluster = Cluster.of(size);
@@ -218,7 +218,7 @@ test('§5.3: an entry is committed once the leader has it on a majority, whichev
   }
 });
 
-test('§5.3: this also commits all preceding entries, of earlier leaders too', () => {
+test('§5.3: committing an entry also commits all preceding entries', () => {
   const cluster = new Cluster();
   for (const id of ['n1', 'n2', 'n3']) {
     const image = emptyImage(configOf(['n1', 'n2', 'n3']));
@@ -231,7 +231,7 @@ test('§5.3: this also commits all preceding entries, of earlier leaders too', (
   assert.equal(cluster.get('n1').applied, 4);
 });
 
-test('§5.3: the leader tells the highest index it knows to be committed', () => {
+test('§5.3: the leader sends followers the highest index it knows to be committed', () => {
   const cluster = Cluster.of(3, { commitNoticeDelayMs: 0 });
   cluster.elect('n1');
   cluster.propose('n1', 'a');
@@ -258,7 +258,7 @@ test('§5.3: followers apply committed entries in log order', () => {
   ]);
 });
 
-test('§5.3: a follower refuses new entries when it has not the entry before them', () => {
+test('§5.3: a follower rejects new entries if it lacks the preceding entry', () => {
   const cluster = Cluster.of(3);
   cluster.step(append(1, { previous: { index: 3, term: 1 }, entries: [] }));
   const [reply] = cluster.take({ kind: 'append-reply' });
@@ -363,7 +363,7 @@ test('§6: servers disregard vote requests while they believe that a leader exis
   cluster.step(request);
   assert.deepEqual(cluster.wire, []);
   assert.equal(cluster.get('n1').raft.currentTerm, 1);
-  // A minimum election timeout later it is taken seriously.
+  // After the minimum election timeout, the request is processed.
   cluster.now += 1000;
   cluster.step(request);
   assert.equal(cluster.get('n1').raft.currentTerm, 9);
@@ -398,7 +398,7 @@ test('thesis 3.10: a server that gets TimeoutNow starts an election without wait
   assert.deepEqual([cluster.role('n1'), cluster.get('n1').raft.currentTerm], ['candidate', 2]);
 });
 
-test('thesis 4.2.1: a learner is replicated to and not counted', () => {
+test('thesis 4.2.1: a learner receives entries but does not count towards a quorum', () => {
   const cluster = new Cluster();
   const config = configOf(['n1', 'n2'], ['n3']);
   for (const id of ['n1', 'n2', 'n3']) cluster.add(id, emptyImage(config));
@@ -419,7 +419,7 @@ test('thesis 6.2: a leader steps down when it hears no majority for too long', (
   assert.equal(cluster.role('n1'), 'follower');
 });
 
-test('thesis 9.6: a pre-vote is granted only by who has not heard a leader lately', () => {
+test('thesis 9.6: a server that recently heard from a leader grants no pre-vote', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n2');
   cluster.wire = [];
@@ -433,7 +433,7 @@ test('thesis 9.6: a pre-vote is granted only by who has not heard a leader latel
   assert.equal(cluster.get('n1').raft.currentTerm, 1, 'it changes nothing');
 });
 
-test('thesis 10.2.1: the leader writes beside sending, and then counts itself', () => {
+test('thesis 10.2.1: the leader writes to disk in parallel with replication', () => {
   const cluster = Cluster.of(2);
   const leader = cluster.elect('n1');
   leader.autoIo = false;

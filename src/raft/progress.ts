@@ -3,9 +3,11 @@ import type { NodeId } from '../base/ids.ts';
 import type { Index, Position } from './entry.ts';
 
 /**
- * How a leader sends to a peer. `probe`: where the logs meet is not known, one append at a time.
- * `replicate`: it is known, appends are sent ahead of answers within the window. `snapshot`: the
- * peer needs what the log no longer has; only heartbeats until a machine state has arrived.
+ * How the leader replicates to a peer.
+ *
+ * - `probe`: the last matching index is unknown, so one append is sent at a time.
+ * - `replicate`: appends are pipelined, up to the window size.
+ * - `snapshot`: the peer needs compacted entries. It gets only heartbeats until it has a snapshot.
  */
 export type ProgressState = 'probe' | 'replicate' | 'snapshot';
 
@@ -29,7 +31,7 @@ class Inflight {
     this.#total += bytes;
   }
 
-  /** The peer has everything up to `index`. */
+  /** Removes the appends that the peer has acknowledged, up to `index`. */
   free(index: Index): void {
     while (this.#last.length > 0 && (this.#last[0] ?? 0) <= index) {
       this.#last.shift();
@@ -45,8 +47,8 @@ class Inflight {
 }
 
 /**
- * What a leader knows of one peer. Always `match < next`: the peer's log equals ours up to `match`,
- * the next append starts at `next` (etcd #149 let them meet and looped).
+ * The leader's replication state for one peer. The peer's log matches up to `match`, and the next
+ * append starts at `next`. Invariant: `match < next` (violating it caused a loop in etcd #149).
  */
 export class Progress {
   readonly id: NodeId;
@@ -55,26 +57,26 @@ export class Progress {
   #next: Index;
   #state: ProgressState = 'probe';
   #probeSent = false;
-  /** What the peer must get by snapshot; means something in `snapshot` only. */
+  /** The minimum index of the snapshot that the peer needs. Valid only in state `snapshot`. */
   #snapshotIndex: Index = 0;
-  /** Answered since the last check of the quorum. */
+  /** Whether the peer has responded since the last quorum check. */
   recentlyActive = false;
   #activeBefore = false;
-  /** May have lost what it acknowledged: counts for nothing. */
+  /** The peer may have lost acknowledged entries and does not count towards a quorum. */
   recovering = false;
-  /** Whether it can lead like any other, as it said last. */
+  /** Whether the peer last reported itself as suitable to be leader. */
   fit = true;
-  /** Highest read round it confirmed. */
+  /** The highest read round that the peer has confirmed. */
   readEcho = 0;
-  /** When the latest message it answered was sent, by our clock. */
+  /** The send time, on the leader's clock, of the latest message that the peer answered. */
   sentAtEchoMs: number = Number.NEGATIVE_INFINITY;
-  /** The commit index it was told, as far as it could use it. */
+  /** The highest commit index sent to the peer, capped at the last entry sent to it. */
   toldCommit: Index = 0;
-  /** A read of this peer waits for the commit index: tell it now. */
+  /** Send the commit index without delay, because a read on this peer is waiting for it. */
   noticeNow = false;
-  /** It may have lost an append, or entries: ask, with an empty one after what was sent. */
+  /** Send an empty append to check whether the peer has missed an append or lost entries. */
   verifyDue = false;
-  /** Index of the configuration that removed it: it is told that this committed, then dropped. */
+  /** Index of the entry that removed the peer. The peer is dropped once told of its commit. */
   removedAt: Index | null = null;
   #matchAtHeartbeat: Index = 0;
 
@@ -99,28 +101,28 @@ export class Progress {
     return this.#snapshotIndex;
   }
 
-  /** What may be counted towards a commit. */
+  /** The peer's match index for commit decisions; 0 while the peer is recovering. */
   get counted(): Index {
     return this.recovering ? 0 : this.#match;
   }
 
-  /** Whether it answered lately; a check of the quorum a moment ago does not make it look dead. */
+  /** Whether the peer responded in the current or the previous quorum check interval. */
   get seemsAlive(): boolean {
     return this.recentlyActive || this.#activeBefore;
   }
 
-  /** Whether entries reach it now, so that it could help to commit the next one. */
+  /** Whether the peer is replicating normally and could help to commit the next entry. */
   get isFollowing(): boolean {
     return this.#state === 'replicate' && this.seemsAlive && !this.recovering;
   }
 
-  /** The quorum was checked: who does not answer from now on is silent. */
+  /** Starts a new quorum check interval. The peer counts as inactive until it responds again. */
   quorumChecked(): void {
     this.#activeBefore = this.recentlyActive;
     this.recentlyActive = false;
   }
 
-  /** Whether an append may be sent although nothing is known to be needed. */
+  /** Whether the peer is in state `probe` and the next probe may be sent. */
   get mayProbe(): boolean {
     return this.#state === 'probe' && !this.#probeSent;
   }
@@ -146,19 +148,19 @@ export class Progress {
     this.inflight.reset();
   }
 
-  /** Nothing is known of this peer any more: it may have restarted. */
+  /** Resets the replication progress, because the peer may have restarted or lost entries. */
   forget(next: Index): void {
     this.#match = 0;
     this.toldCommit = 0;
     this.becomeProbe(next);
   }
 
-  /** No further probe until the peer shows that it is there. */
+  /** Stops probing until the peer responds. */
   pauseProbe(): void {
     this.#probeSent = true;
   }
 
-  /** An append up to `last` left. */
+  /** Records that an append with entries up to `last` was sent. */
   sent(last: Index, bytes: number): void {
     if (this.#state === 'probe') {
       this.#probeSent = true;
@@ -170,7 +172,7 @@ export class Progress {
     this.#next = last + 1;
   }
 
-  /** The peer has our log up to `index`, durably. Returns whether that was news. */
+  /** Records that the peer has stored the log up to `index`. Returns whether `match` advanced. */
   acknowledged(index: Index): boolean {
     this.inflight.free(index);
     this.#next = Math.max(this.#next, index + 1);
@@ -179,18 +181,18 @@ export class Progress {
     return true;
   }
 
-  /** The peer has not what precedes entry `refused.index + 1`; returns whether that is news. */
+  /** Whether a rejection at `index` is current, rather than a stale reply to be ignored. */
   rejects(index: Index): boolean {
     if (this.#state === 'snapshot') return false;
     if (this.#state === 'replicate') return index > this.#match;
     return index === this.#next - 1;
   }
 
-  /** The peer answered a heartbeat: it is there, so a lost append is worth asking for. */
+  /** Handles a heartbeat reply: the peer is alive, so resume probing and check for lost appends. */
   heartbeatAnswered(): void {
     this.#probeSent = false;
     if (this.#state === 'replicate' && this.recovering) {
-      // Only an append that names the commit index ends that, and there may be nothing to write.
+      // The peer needs an append to finish recovering, even if there are no new entries.
       this.verifyDue = true;
     } else if (this.#state === 'replicate' && this.inflight.count > 0) {
       this.verifyDue = this.#match === this.#matchAtHeartbeat;

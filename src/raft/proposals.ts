@@ -10,9 +10,9 @@ import { hasQuorum, isJoint, participants } from './quorum.ts';
 import type { Leader, State } from './state.ts';
 
 /**
- * The entries are in the leader's log from `first` on. That is not success: they are committed
- * when an entry of `term` is applied at their index, known not to have happened when another term
- * is there, and unknown while neither is.
+ * The entries were appended to the leader's log starting at `first`, but are not committed yet. The
+ * proposal succeeded if the entry applied at its index has `term`, and failed if that entry has
+ * another term. Until then the outcome is unknown.
  */
 export interface Accepted {
   readonly ok: true;
@@ -20,46 +20,46 @@ export interface Accepted {
   readonly term: Term;
 }
 
-/** Nothing was done; `leader` is whom to ask instead, as far as known. */
+/** The proposal was rejected and had no effect. `leader` is the node to retry on, if known. */
 export interface Refused<Reason> {
   readonly ok: false;
   readonly reason: Reason;
   readonly leader: NodeId | null;
 }
 
-/** Why a node takes no proposals now. */
+/** The reason why a node currently rejects proposals. */
 export type RefusalReason = 'not-leader' | 'transferring' | 'overloaded' | 'removed';
 
-/** What came of a proposal. */
+/** The result of a proposal. */
 export type Proposal = Accepted | Refused<RefusalReason>;
 
-/** What came of a change of membership; `detail` says more about the reason, or is empty. */
+/** The result of proposing a membership change. `detail` explains a rejection and may be empty. */
 export type ConfigProposal =
   | Accepted
   | (Refused<RefusalReason | 'pending' | 'not-ready' | 'invalid'> & { readonly detail: string });
 
-/** Why a proposal would be refused now; null when it would be taken. */
+/** Returns why a proposal would be rejected now, or null if it would be accepted. */
 export function refusal(state: State): RefusalReason | null {
   const leader = office(state);
   if (typeof leader === 'string') return leader;
-  // It leads only to hand over.
+  // An unfit node is leader only until it can transfer leadership.
   if (state.fitness === 'unfit') return 'transferring';
   const uncommitted = state.log.bytes(state.commit, state.log.last);
   return uncommitted > state.settings.uncommittedBytesMax ? 'overloaded' : null;
 }
 
-/** Appends entries of the machine, all or none. */
+/** Appends state machine commands to the log, either all or none. */
 export function propose(state: State, payloads: readonly Uint8Array[]): Proposal {
-  assert(payloads.length > 0, () => 'A proposal without entries');
+  assert(payloads.length > 0, () => 'A proposal must have at least one entry');
   const reason = refusal(state);
   if (reason !== null) return { ok: false, reason, leader: state.leader };
   return { ok: true, first: appendCommands(state, payloads), term: state.term };
 }
 
 /**
- * Appends a change of membership, one at a time. Not before an entry of this term is committed:
- * two leaders that each derive a configuration from the same committed one, without knowing of
- * each other's, could end with majorities that do not overlap (Ongaro, raft-dev 2015).
+ * Appends a membership change. Only one may be pending, and the leader must first commit an entry
+ * in its own term. Otherwise two leaders could each derive a configuration from the same committed
+ * one and end up with majorities that do not overlap (Ongaro, raft-dev 2015).
  */
 export function proposeConfig(state: State, change: ConfigChange): ConfigProposal {
   const { leader: known } = state;
@@ -74,30 +74,30 @@ export function proposeConfig(state: State, change: ConfigChange): ConfigProposa
   const outcome = changeConfig(state.config, change);
   if (!outcome.ok) return { ok: false, reason: 'invalid', leader: known, detail: outcome.text };
   if (!canCommit(state, leader, outcome.config)) {
-    const detail = 'no majority of the nodes that would vote then can be reached';
+    const detail = 'no majority of the new set of voters can be reached';
     return { ok: false, reason: 'not-ready', leader: known, detail };
   }
   const first = appendConfig(state, outcome.config);
   syncPeers(state, leader);
-  // With fewer voters, what is in the log already may have its majority now.
+  // With fewer voters, existing entries may now have a majority.
   maybeCommit(state, leader);
   return { ok: true, first, term: state.term };
 }
 
 /**
- * Whether enough voters of a new configuration are there. It counts from its append: without them
- * it is never committed, and as nobody else can lead either, never taken back.
+ * Whether a quorum of the new configuration is reachable. A configuration takes effect when it is
+ * appended, so without that quorum it could be neither committed nor reverted by a new leader.
  */
 function canCommit({ id: self }: State, { peers }: Leader, config: Config): boolean {
   return hasQuorum(config, (id) => id === self || peers.get(id)?.isFollowing === true);
 }
 
-/** The leader's state while it takes proposals, or why it does not. */
+/** Returns the leader state if this node accepts proposals, or else the reason why it does not. */
 function office(state: State): Leader | RefusalReason {
   const { role } = state;
   if (role.kind !== 'leader') return isRemoved(state) ? 'removed' : 'not-leader';
   if (role.transfer !== null) return 'transferring';
-  // On its way out it only brings what it has begun to an end (thesis 4.2.2).
+  // A leader that is being removed only finishes replicating existing entries (thesis 4.2.2).
   return state.isVoter ? role : 'removed';
 }
 

@@ -13,7 +13,7 @@ const config: fc.Arbitrary<Config> = fc
   .record({ voters: half, votersOutgoing: fc.oneof(fc.constant([]), half) })
   .map((halves) => ({ ...EMPTY_CONFIG, ...halves, learners: ['n1', 'learner'] }));
 
-/** By definition: a majority of a set is more than half of it, of a joint one of both. */
+/** Reference definition of a quorum: more than half of each non-empty voter set. */
 function isQuorum({ voters, votersOutgoing }: Config, yes: (id: string) => boolean): boolean {
   return [voters, votersOutgoing]
     .filter((side) => side.length > 0)
@@ -35,7 +35,7 @@ test('R11: quorumValue() is the largest value that a quorum has reached', () => 
   );
 });
 
-test('R11: sizes one to nine need more than half, also when even', () => {
+test('R11: a quorum is more than half of the voters, for sizes one to nine', () => {
   for (let size = 1; size <= 9; size++) {
     const members = { ...EMPTY_CONFIG, voters: names.slice(0, size) };
     for (let yes = 0; yes <= size; yes++) {
@@ -45,7 +45,7 @@ test('R11: sizes one to nine need more than half, also when even', () => {
   }
 });
 
-test('voteResult() is won with a quorum of yes and lost when that cannot be any more', () => {
+test('voteResult() is won with a quorum of grants, and lost once that is impossible', () => {
   const ballots = fc.array(fc.constantFrom(true, false, null), { minLength: 9, maxLength: 9 });
   fc.assert(
     fc.property(config, ballots, (members, cast) => {
@@ -61,7 +61,7 @@ test('voteResult() is won with a quorum of yes and lost when that cannot be any 
   );
 });
 
-test('a group without voters decides nothing', () => {
+test('a group without voters never has a quorum', () => {
   assert.equal(
     hasQuorum(EMPTY_CONFIG, () => true),
     false,

@@ -1,20 +1,20 @@
 import type { NodeId } from '../base/ids.ts';
 import type { Config } from './config.ts';
 
-/** What votes amount to so far. */
+/** The result of an election, given the votes received so far. */
 export type VoteResult = 'won' | 'lost' | 'pending';
 
-/** Voters needed of `count`: a majority. */
+/** Returns the size of a majority of `count` voters. */
 export function majority(count: number): number {
   return Math.floor(count / 2) + 1;
 }
 
-/** Whether `id` takes part in decisions: a voter of either half. */
+/** Whether `id` is a voter, including the outgoing voters of a joint configuration. */
 export function isVoter(config: Config, id: NodeId): boolean {
   return config.voters.includes(id) || config.votersOutgoing.includes(id);
 }
 
-/** Everyone a leader talks to, and itself: voters of both halves and learners, each once. */
+/** Returns the ids of all voters (incoming and outgoing) and learners. */
 export function participants(config: Config): ReadonlySet<NodeId> {
   return new Set([
     ...config.voters,
@@ -30,8 +30,8 @@ export function isJoint(config: Config): boolean {
 }
 
 /**
- * The largest value that a quorum has reached: the quorum-th largest, in a joint configuration the
- * smaller one of both halves (thesis 4.3). Zero when there are no voters.
+ * Returns the largest value that a majority of voters has reached, or 0 if there are no voters. In
+ * a joint configuration, returns the smaller result of the two voter sets (thesis 4.3).
  */
 export function quorumValue(config: Config, valueOf: (id: NodeId) => number): number {
   const incoming = majorityValue(config.voters, valueOf);
@@ -39,18 +39,18 @@ export function quorumValue(config: Config, valueOf: (id: NodeId) => number): nu
   return Math.min(incoming, majorityValue(config.votersOutgoing, valueOf));
 }
 
-/** Whether a quorum says yes. */
+/** Whether `yes` returns true for a quorum of voters. */
 export function hasQuorum(config: Config, yes: (id: NodeId) => boolean): boolean {
   return config.voters.length > 0 && quorumValue(config, (id) => (yes(id) ? 1 : 0)) === 1;
 }
 
-/** Whether votes are decided; who is not in `votes` has not answered. */
+/** Tallies an election. Voters missing from `votes` have not responded yet. */
 export function voteResult(config: Config, votes: ReadonlyMap<NodeId, boolean>): VoteResult {
   if (hasQuorum(config, (id) => votes.get(id) === true)) return 'won';
   return hasQuorum(config, (id) => votes.get(id) !== false) ? 'pending' : 'lost';
 }
 
-/** Values of the voters being compared, largest first; one array for all calls, never reentered. */
+/** The voters' values, largest first. Shared by all calls of `majorityValue` (not reentrant). */
 const scratch: number[] = [];
 
 function majorityValue(voters: readonly NodeId[], valueOf: (id: NodeId) => number): number {

@@ -33,13 +33,14 @@ import { transferLeadership } from './transfer.ts';
 import type { TransferOutcome } from './transfer.ts';
 
 /**
- * The protocol of one group on one node: a synchronous state machine (Raft with pre-vote,
- * check-quorum, joint consensus and ReadIndex). Inputs change what it knows; `takeEffects` says
- * what to do about it, and the driver does it, in an order that `effects.ts` describes.
+ * The Raft core for one group on one node: a synchronous state machine with pre-vote, check-quorum,
+ * joint consensus and ReadIndex. Inputs only update its state. `takeEffects` returns the resulting
+ * I/O, which the caller (the driver) performs as described in `effects.ts`.
  *
- * The driver promises: writes become durable in the order of their tickets; `ioDone` is called on a
- * later turn; no message of an earlier connection is stepped in after `connectionOpened` for a
- * newer one; `tick` is called when `deadline` says so. Messages may be lost, doubled and reordered.
+ * The driver must guarantee that writes become durable in ticket order; that `ioDone` is called on
+ * a later event loop turn; that no message from an old connection is passed to `step` after
+ * `connectionOpened` for a newer one; and that `tick` is called at `deadline()`. Messages may be
+ * lost, duplicated and reordered.
  */
 export class Raft {
   readonly protocol = 'raft';
@@ -49,12 +50,12 @@ export class Raft {
     this.#state = new State(completeOptions(options), restored, { random, now });
   }
 
-  /** Time is `now`, in milliseconds that never decrease. */
+  /** Runs the timers that are due at `now`, a monotonic time in milliseconds. */
   tick(now: number): void {
     tick(this.#state, now);
   }
 
-  /** A message arrived at `now`. Never throws, whatever it says. */
+  /** Processes a message received at `now`. Never throws, even if the message is invalid. */
   step(message: Message, now: number): void {
     step(this.#state, message, now);
   }
@@ -75,8 +76,8 @@ export class Raft {
   }
 
   /**
-   * Asks for an index that covers everything committed before now; in any role. Answered once,
-   * through `reads` or `failedReads`, under `context`, which must not be in use.
+   * Requests an index that covers all entries committed so far. Works in any role. The result is
+   * reported once, in `reads` or `failedReads`, identified by `context`, which must be unique.
    */
   readIndex(context: number): void {
     registerRead(this.#state, context);
@@ -87,7 +88,7 @@ export class Raft {
     return transferLeadership(this.#state, to);
   }
 
-  /** Every write up to `ticket` is durable. */
+  /** Reports that every write up to `ticket` is durable. */
   ioDone(ticket: number): void {
     const state = this.#state;
     state.writes.ioDone(ticket);
@@ -96,82 +97,82 @@ export class Raft {
     if (state.role.kind === 'leader') maybeCommit(state, state.role);
   }
 
-  /** The machine's state contains everything up to `index`. */
+  /** Reports that the state machine has applied all entries up to `index`. */
   applied(index: Index): void {
     this.#state.applied = Math.max(this.#state.applied, index);
   }
 
-  /** The machine's state up to `index` is durable: the log may forget that. */
+  /** Removes log entries up to `index`, which the state machine must have applied durably. */
   compact(index: Index): void {
     compact(this.#state, index);
   }
 
-  /** A verified, durable machine state is here; returns whether to install it. */
+  /** Reports that a snapshot was received, verified and synced. Returns whether to install it. */
   snapshotReceived(mark: SnapshotMark): boolean {
     return receiveSnapshot(this.#state, mark);
   }
 
-  /** A snapshot that was asked for arrived at `peer` (`ok`), or will not. Must be called once. */
+  /** Reports whether a requested snapshot reached `peer`. Call it once per request. */
   snapshotStatus(peer: NodeId, ok: boolean): void {
     snapshotStatus(this.#state, peer, ok);
   }
 
-  /** Messages to `peer` are not delivered. */
+  /** Reports that messages to `peer` cannot be delivered. */
   unreachable(peer: NodeId): void {
     unreachable(this.#state, peer);
   }
 
-  /** Packets can flow to `peer`; `recovering` is what it said of itself. */
+  /** Reports a new connection to `peer`, with the recovering flag that the peer announced. */
   connectionOpened(peer: NodeId, recovering: boolean): void {
     connectionOpened(this.#state, peer, recovering);
   }
 
-  /** The connection to the process of `peer` ended. */
+  /** Reports that the connection to `peer` has closed. */
   connectionClosed(peer: NodeId): void {
     connectionClosed(this.#state, peer);
   }
 
-  /** How well this node can lead from now on. */
+  /** Sets how suitable this node is as leader. */
   setFitness(fitness: Fitness): void {
     setFitness(this.#state, fitness);
   }
 
-  /** This group was just founded and has no leader yet: stand for election soon. */
+  /** Starts an election early, for a newly created group that has no leader yet. */
   standSoon(): void {
     standSoon(this.#state);
   }
 
-  /** Somebody needs a leader, and this node knows none: stand for election now. */
+  /** Starts an election at the next tick if no leader is known. */
   standNow(): void {
     standNow(this.#state);
   }
 
-  /** What to do about the inputs since the last call; null when nothing. */
+  /** Returns the effects of all inputs since the last call, or null if there are none. */
   takeEffects(): Effects | null {
     return takeEffects(this.#state);
   }
 
-  /** The `now` at which `tick` has something to do; at or before the present: at once. */
+  /** Returns the time at which `tick` must next be called. It may already have passed. */
   deadline(): number {
     return deadline(this.#state);
   }
 
-  /** The entries of (after, through], all within (first - 1, last]. */
+  /** Returns the entries in (after, through], all of which must be in the log. */
   entries(after: Index, through: Index): readonly Entry[] {
     return this.#state.log.entries(after, through);
   }
 
-  /** The term at an index; null when the log does not (or not any more) know it. */
+  /** Returns the term at `index`, or null if the index is compacted or beyond the log. */
   term(index: Index): Term | null {
     return this.#state.log.term(index);
   }
 
-  /** The configuration in force at an index; null when the log does not (any more) know it. */
+  /** Returns the configuration in effect at `index`, or null if the index is outside the log. */
   configAt(index: Index): Config | null {
     return index > this.#state.log.last ? null : this.#state.configs.at(index);
   }
 
-  /** Where a copy of the state at `index` stands; null when the log no longer knows. */
+  /** Returns the mark for a snapshot taken at `index`, or null if the index is outside the log. */
   markAt(index: Index): SnapshotMark | null {
     const term = this.term(index);
     const config = this.configAt(index);
@@ -179,21 +180,21 @@ export class Raft {
   }
 
   /**
-   * The configuration that cannot fall back any more, unlike the one in force: the committed one,
-   * or, before anybody leads, the entry the cluster was made with. Null when the log has neither.
+   * The latest configuration that cannot be reverted: the committed one or, before the first
+   * election, the bootstrap configuration. Null if the log has neither.
    */
   get settledConfig(): Config | null {
     return this.configAt(Math.max(this.#state.commit, 1));
   }
 
-  /** Milliseconds since this node last heard a leader; 0 when it leads, infinite before. */
+  /** Milliseconds since the last message from a leader; 0 on the leader, Infinity if none came. */
   leaderContactAge(now: number): number {
     const { role, contact } = this.#state;
     if (role.kind === 'leader') return 0;
     return contact.heardFrom === null ? Number.POSITIVE_INFINITY : now - contact.heardMs;
   }
 
-  /** Whether a leader may serve reads at its commit index without asking; see lease.ts. */
+  /** Whether the leader may serve reads without contacting a quorum; see lease.ts. */
   leaseValid(now: number): boolean {
     return leaseValid(this.#state, now);
   }
@@ -202,17 +203,17 @@ export class Raft {
     return this.#state.term;
   }
 
-  /** Its part in the group; a learner is whoever follows without a vote. */
+  /** This node's role. A follower that is not a voter is reported as a learner. */
   get role(): Role {
     return roleOf(this.#state);
   }
 
-  /** Index of the last entry of its log, durable or not. */
+  /** Index of the last log entry, which may not be durable yet. */
   get last(): Index {
     return this.#state.log.last;
   }
 
-  /** Index of the first entry its log holds. */
+  /** Index of the first entry in the log. */
   get first(): Index {
     return this.#state.log.first;
   }
@@ -222,12 +223,12 @@ export class Raft {
     return this.#state.log.bytes(after, this.#state.log.last);
   }
 
-  /** Whether everything that this core knows is durable. */
+  /** Whether all state changes have been written and are durable. */
   get isSettled(): boolean {
     return this.#state.writes.isSettled;
   }
 
-  /** Whom this node follows, itself when it leads. */
+  /** The id of the current leader, which may be this node; null if unknown. */
   get leader(): NodeId | null {
     return this.#state.leader;
   }
@@ -236,7 +237,7 @@ export class Raft {
     return this.#state.commit;
   }
 
-  /** The configuration in force. */
+  /** The current configuration, which may not be committed yet. */
   get config(): Config {
     return this.#state.config;
   }

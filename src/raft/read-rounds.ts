@@ -1,31 +1,31 @@
 import type { NodeId } from '../base/ids.ts';
 import type { Index } from './entry.ts';
 
-/** A read some follower asked for. */
+/** A read index request from a follower. */
 export interface RemoteRead {
   readonly from: NodeId;
   readonly requestId: number;
 }
 
-/** Reads that one round of confirmations answers. */
+/** A batch of reads confirmed by one round of heartbeats. */
 export interface Round {
-  /** Sent with every message from its start on, and echoed. */
+  /** The round's number. The leader sends it in appends and heartbeats; followers echo it. */
   readonly sequence: number;
-  /** The commit index when the round started: after every read in it was asked for. */
+  /** The commit index when the round started, which was after all its reads were requested. */
   readonly index: Index;
   readonly contexts: readonly number[];
   remotes: RemoteRead[];
 }
 
 /**
- * Reads a leader has not confirmed yet. They die with the leader role: a deposed leader must not
- * answer a read it was asked for in its reign.
+ * The reads that a leader has not confirmed yet. They are discarded when it steps down, because a
+ * former leader must not confirm reads.
  */
 export class ReadRounds {
-  /** Asked for since the last round started. */
+  /** Reads requested since the last round started. */
   #contexts: number[] = [];
   #remotes: RemoteRead[] = [];
-  /** Started and not confirmed, oldest first. */
+  /** Rounds that have started but are not confirmed yet, oldest first. */
   rounds: Round[] = [];
 
   get waiting(): boolean {
@@ -47,7 +47,7 @@ export class ReadRounds {
     }
   }
 
-  /** Everything that waits goes into a new round. */
+  /** Starts a new round with all waiting reads. */
   start(sequence: number, index: Index): void {
     this.rounds.push({ sequence, index, contexts: this.#contexts, remotes: this.#remotes });
     this.#contexts = [];

@@ -41,7 +41,7 @@ test('D2: a new leader confirms no read before an entry of its term is committed
   cluster.wire = [];
   cluster.readIndex('n2', 1);
   cluster.readIndex('n3', 2);
-  // Heartbeats are answered; that is not enough.
+  // Heartbeat replies alone are not enough to confirm the read.
   cluster.now += 100;
   cluster.tick('n2');
   cluster.deliver({ kind: 'heartbeat' });
@@ -52,7 +52,7 @@ test('D2: a new leader confirms no read before an entry of its term is committed
   assert.equal(cluster.read(1), 3);
 });
 
-test('D3: a request id is never used again, nor after a restart', () => {
+test('D3: a request id is never reused, even after a restart', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   const ids = new Set<number>();
@@ -71,7 +71,7 @@ test('D3: a request id is never used again, nor after a restart', () => {
   assert.equal(ids.size, 50);
 });
 
-test('D3: a late answer to a read that was given up is nobody’s', () => {
+test('D3: a late response to an expired read request is ignored', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.readIndex('n2', 1);
@@ -82,7 +82,7 @@ test('D3: a late answer to a read that was given up is nobody’s', () => {
   assert.ok(late !== undefined);
   cluster.run(1500);
   assert.equal(cluster.read(1), 'failed');
-  // Asked again, after a write it must see.
+  // Retry the read after a write that it must see.
   cluster.propose('n1', 'a');
   cluster.run(100);
   cluster.readIndex('n2', 2);
@@ -164,7 +164,7 @@ test('D5: in a joint configuration both halves confirm', () => {
   assert.notEqual(cluster.read(1), undefined);
 });
 
-test('D11: every role answers a wish for a transfer at once', () => {
+test('D11: a leadership transfer request returns immediately in every role', () => {
   const cluster = Cluster.of(3);
   const ask = (id: string, to: string | null): string => {
     const result = cluster.get(id).raft.transferLeadership(to);
@@ -182,7 +182,7 @@ test('D11: every role answers a wish for a transfer at once', () => {
   assert.equal(ask('n2', 'n3'), 'transferring');
 });
 
-test('D12: a follower is told the index to wait for, also when it has not applied it', () => {
+test('D12: a follower receives the read index even if it has not applied it yet', () => {
   const cluster = Cluster.of(3, { commitNoticeDelayMs: 50 });
   cluster.elect('n1');
   cluster.run(100);
@@ -193,7 +193,7 @@ test('D12: a follower is told the index to wait for, also when it has not applie
   cluster.readIndex('n2', 1);
   cluster.stabilize();
   assert.deepEqual([cluster.read(1), cluster.get('n2').applied], [2, 1]);
-  // The commit index came with the answer: nothing but its own disk holds it up.
+  // The commit index arrived with the response, so only n2's own disk delays the read.
   assert.equal(cluster.get('n2').raft.commit, 2);
   cluster.get('n2').finishWrites();
   cluster.get('n2').drain();
@@ -224,7 +224,7 @@ test('D13: a follower’s read fails when the leader changes', () => {
   assert.equal(cluster.read(1), 'failed');
 });
 
-test('readIndex() of an only voter is confirmed at once, round after round', () => {
+test('readIndex() on a single voter is always confirmed immediately', () => {
   const cluster = Cluster.of(1);
   cluster.tick('n1');
   for (let context = 1; context < 5; context++) {

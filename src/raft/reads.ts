@@ -7,33 +7,33 @@ import type { RemoteRead, Round } from './read-rounds.ts';
 import { sendHeartbeats } from './sending.ts';
 import type { Leader, State } from './state.ts';
 
-// ReadIndex (thesis 6.4): a read may be served at the commit index of a leader that was still the
-// leader after the read was asked for. That is shown by a quorum answering a message that was sent
-// after it: messages carry the number of the latest round of reads and answers echo it. An answer
-// that merely *arrived* after the read may belong to an older message and shows nothing.
+// ReadIndex (thesis 6.4): a read may be served at the leader's commit index if the leader was still
+// the leader after the read was requested. To prove this, a quorum must reply to a message sent
+// after the request, so messages carry the latest read round number and replies echo it. A reply
+// that merely arrives after the request may belong to an older message and proves nothing.
 
-/** Registers a read of this node, in any role. */
+/** Registers a local read. Works in any role. */
 export function registerRead(state: State, context: number): void {
   const { role } = state;
   if (role.kind === 'leader') role.reads.add(context);
   else state.followerReads.add(context);
 }
 
-/** A follower asks; whoever is not the leader sends it away. */
+/** Handles a follower's read request. A node that is not the leader rejects it. */
 export function onReadRequest(state: State, message: ReadRequest): void {
   const { from, requestId } = message;
   if (state.role.kind === 'leader') state.role.reads.addRemote({ from, requestId });
   else state.outbox.answerRead({ to: from, requestId, index: null });
 }
 
-/** The leader's answer; what it answers was forgotten if the leader changed in between. */
+/** Handles the response to a read request. Has no effect if the leader has changed since. */
 export function onReadReply(state: State, message: ReadReply): void {
   const contexts = state.followerReads.answered(message.requestId);
   if (message.index === null) state.outbox.failReads(contexts);
   else for (const context of contexts) state.outbox.confirmRead(context, message.index);
 }
 
-/** Starts a round for what waits, unless one is under way: its answer will start the next. */
+/** Starts a round for the waiting reads, unless a round is already in progress. */
 export function driveReads(state: State, leader: Leader): void {
   const { reads } = leader;
   if (reads.waiting && committedInTerm(state, leader)) {
@@ -43,11 +43,11 @@ export function driveReads(state: State, leader: Leader): void {
       sendHeartbeats(state, leader, 'voters');
     }
   }
-  // Not only when somebody answers: an only voter, or one that just became it, needs no answer.
+  // Check even without a reply, because a single voter is a quorum by itself.
   confirmReads(state, leader);
 }
 
-/** A heartbeat is due anyway: let it confirm what waits, even if the round before it got lost. */
+/** Starts a read round on a periodic heartbeat, even if the previous round is unconfirmed. */
 export function joinHeartbeat(state: State, leader: Leader): void {
   if (!leader.reads.waiting || !committedInTerm(state, leader)) return;
   leader.reads.start(++state.readSequence, state.commit);
@@ -65,7 +65,7 @@ export function confirmReads(state: State, leader: Leader): void {
   reads.rounds = reads.rounds.filter((round) => round.sequence > confirmed);
 }
 
-/** Asks the leader about this node's own reads, or fails them when there is none. */
+/** Requests a read index for the waiting local reads, or fails them if no leader is known. */
 export function askLeader(state: State): void {
   if (state.leader === null) {
     state.outbox.failReads(state.followerReads.takeAll());
@@ -77,7 +77,7 @@ export function askLeader(state: State): void {
   state.outbox.send({ kind: 'read-request', from, to, term, requestId });
 }
 
-/** Puts the answers to followers behind the messages that tell them the commit index. */
+/** Sends read replies to followers, after the messages that carry the commit index. */
 export function sendReadAnswers(state: State): void {
   for (const { to, requestId, index } of state.outbox.takeReadAnswers()) {
     const { id: from, term } = state;
@@ -86,9 +86,9 @@ export function sendReadAnswers(state: State): void {
 }
 
 /**
- * The request of a follower is itself that follower's confirmation, for this read only: it was in
- * our term when it sent it, after its read began, and we still are. A leader elected before the
- * read began would have had one of us two vote for it. In a group of three that settles it.
+ * Counts a follower's read request as that follower's confirmation, for this read only. Both the
+ * follower and the leader were in this term after the read began. If the two form a quorum, as in a
+ * group of three, no newer leader can have been elected before the read.
  */
 function settleByRequest(state: State, leader: Leader): void {
   leader.reads.settleRemotes((remote) => {
@@ -103,7 +103,7 @@ function finish(state: State, leader: Leader, round: Round): void {
   for (const remote of round.remotes) answer(state, leader, remote, round.index);
 }
 
-/** A remote read needs one confirmation less than the round it is in. */
+/** Answers the round's remote reads that have a quorum when the requesting follower is counted. */
 function finishRemotes(state: State, leader: Leader, round: Round): void {
   if (round.remotes.length === 0) return;
   const { sequence, index } = round;
@@ -131,7 +131,7 @@ function answer(state: State, leader: Leader, remote: RemoteRead, index: Index):
   state.outbox.answerRead({ to: remote.from, requestId: remote.requestId, index });
 }
 
-/** The latest round a voter has confirmed; only voters are asked for. */
+/** Returns the latest read round that the voter `id` has confirmed. */
 function echoOf(state: State, leader: Leader, id: NodeId): number {
   if (id === state.id) return state.readSequence;
   const progress = leader.peers.get(id);

@@ -3,14 +3,14 @@ import type { Append } from './message.ts';
 import { becomeFollower } from './roles.ts';
 import type { State } from './state.ts';
 
-// Recovering mode: this node may have lost entries it acknowledged. It must not help to elect a
-// leader that lacks them, so it neither votes nor stands, and its acknowledgements do not count.
+// Recovering mode: this node may have lost entries that it acknowledged. It must not help to elect
+// a leader that lacks them, so it does not vote or campaign, and its acknowledgements do not count.
 //
-// What it lost may also have replaced entries that it still has: then a newer entry behind them
-// would vouch for entries that no leader has, because Log Matching (Raft 5.3) holds for whole logs
-// only. So a leader's log is compared anew from `trusted` on, entry by entry, without a gap.
+// The lost entries may also have overwritten stale entries that are now visible again. A matching
+// newer entry therefore does not prove that earlier ones match: Log Matching (Raft 5.3) holds only
+// for complete logs. So every entry after `trusted` is compared with the leader's log again.
 
-/** Something shows that acknowledged entries are missing. */
+/** Enters recovering mode, after acknowledged entries were found to be missing. */
 export function enterRecovering(state: State): void {
   state.recoveredTicket = null;
   if (state.recovering) return;
@@ -19,16 +19,16 @@ export function enterRecovering(state: State): void {
   if (state.role.kind !== 'follower') becomeFollower(state, state.term, null);
 }
 
-/** The log is the leader's up to `verified`: the next append may follow there. */
+/** Records that the log of a recovering node matches the leader's up to `verified`. */
 export function trust(state: State, verified: Index): void {
   if (state.recovering) state.trusted = Math.max(state.trusted, verified);
 }
 
 /**
- * An append made our log equal to the leader's up to `verified`. When that reaches the leader's
- * commit index, and the entry there is of the leader's own term, we have everything that was ever
- * committed: the leader was elected without our vote, so it holds whatever was committed with or
- * without our help. It ends when these entries are durable.
+ * Checks whether recovery is complete after an append verified the log up to `verified`. If that
+ * reaches the leader's commit index, and the entry there is from the leader's term, this node has
+ * every committed entry: the leader was elected without its vote and so has them all. Recovering
+ * mode ends once these entries are durable.
  */
 export function considerRecovered(state: State, message: Append, verified: Index): void {
   if (!state.recovering || state.recoveredTicket !== null) return;
@@ -37,7 +37,7 @@ export function considerRecovered(state: State, message: Append, verified: Index
   finishRecovery(state);
 }
 
-/** Leaves the mode if what it waits for is durable. */
+/** Leaves recovering mode if the recovered entries are durable. */
 export function finishRecovery(state: State): void {
   if (state.recoveredTicket === null || state.recoveredTicket > state.writes.done) return;
   state.recovering = false;

@@ -10,7 +10,7 @@ import { emptyImage } from './testing/member.suite.ts';
 
 const VOTERS = ['n1', 'n2', 'n3'];
 
-/** A follower n2 of term `term` with a log of these terms, alone on its side of the wire. */
+/** Creates an isolated follower n2 in `term`, whose log entries have the given terms. */
 function follower(term: Term, terms: readonly Term[]): Cluster {
   const cluster = new Cluster();
   const image = emptyImage(configOf(VOTERS));
@@ -31,14 +31,14 @@ function append(
   return { kind: 'append', from: 'n1', to: 'n2', term, previous, entries, commit, ...echo };
 }
 
-/** The only answer that waits. */
+/** Returns the single pending message from n2. */
 function answer(cluster: Cluster): Message | undefined {
   const [message, ...more] = cluster.take({ from: 'n2' });
   assert.equal(more.length, 0);
   return message;
 }
 
-test('R1: an entry of an earlier term on a majority is not committed by that', () => {
+test('R1: an entry of an earlier term is not committed just because a majority has it', () => {
   const cluster = new Cluster();
   for (const id of VOTERS) {
     const image = emptyImage(configOf(VOTERS));
@@ -63,10 +63,10 @@ test('R1: an entry of an earlier term on a majority is not committed by that', (
   assert.equal(raft.commit, 3);
 });
 
-test('R2: a follower commits no further than the very message verified', () => {
+test('R2: a follower commits only as far as the current append verified its log', () => {
   const cluster = follower(2, [1, 1, 2, 2]);
   const { raft } = cluster.get('n2');
-  // Entries 3 and 4 may conflict with the leader's; this append speaks of 1 and 2 only.
+  // Entries 3 and 4 may conflict with the leader's; this append verifies only 1 and 2.
   cluster.step(append(3, [1, 1], logOf([1, 1]).slice(1), 100));
   assert.equal(raft.commit, 2);
   cluster.step(append(3, [1, 2], [], 100));
@@ -74,7 +74,7 @@ test('R2: a follower commits no further than the very message verified', () => {
   cluster.wire = [];
 });
 
-test('R2: a heartbeat commits what was acknowledged, as its sender bounds it', () => {
+test('R2: the commit index in a heartbeat is capped at what the follower acknowledged', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.partition(['n3'], ['n1', 'n2']);
@@ -87,7 +87,7 @@ test('R2: a heartbeat commits what was acknowledged, as its sender bounds it', (
   assert.equal(heartbeat?.kind === 'heartbeat' && heartbeat.commit, 1);
 });
 
-test('R3: a delayed, shorter append takes nothing away', () => {
+test('R3: a delayed, shorter append does not remove entries', () => {
   const cluster = follower(1, [1]);
   const { raft } = cluster.get('n2');
   const entries = logOf([1, 1, 1, 1]);
@@ -98,7 +98,7 @@ test('R3: a delayed, shorter append takes nothing away', () => {
   assert.equal(raft.status().last, 4);
 });
 
-test('R4: what is truncated and what replaces it are one write', () => {
+test('R4: a truncation and the replacing entries form one write', () => {
   const cluster = follower(3, [1, 1, 2, 2]);
   const member = cluster.get('n2');
   member.autoIo = false;
@@ -112,7 +112,7 @@ test('R4: what is truncated and what replaces it are one write', () => {
   assert.equal(member.image.entries.length, 3);
 });
 
-test('R5: an append from before the log begins is no conflict', () => {
+test('R5: an append that starts in the compacted part of the log is not a conflict', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.propose('n1', 'a', 'b', 'c');
@@ -131,7 +131,7 @@ test('R5: an append from before the log begins is no conflict', () => {
   assert.equal(member.raft.status().last, 4);
 });
 
-test('R6: a stale refusal does not move next back to what is known equal', () => {
+test('R6: a stale rejection does not move the next index back to matched entries', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.propose('n1', 'a', 'b');
@@ -153,7 +153,7 @@ test('R6: a stale refusal does not move next back to what is known equal', () =>
   assert.deepEqual([peer?.state, peer?.match, peer?.next], ['replicate', 3, 4]);
 });
 
-test('R7: 10,000 divergent entries of 30 terms are found out in at most as many probes', () => {
+test('R7: 10,000 divergent entries in 30 terms need at most one probe per term', () => {
   const terms = (offset: number): Term[] =>
     Array.from({ length: 10_000 }, (_, at) => 1 + 2 * Math.floor(at / 334) + offset);
   const cluster = new Cluster();
@@ -188,7 +188,7 @@ test('R7: the number of probes is at most the number of terms, for any two logs'
         let term = 1;
         return steps.map((step) => (term += step));
       };
-      // Logs of one group: equal to some point, then terms that the other does not have.
+      // The two logs share a prefix and then continue with disjoint terms.
       const common = [1, 1, 1];
       const mine = [...common, ...rise(left).map((term) => 2 * term)];
       const theirs = [...common, ...rise(right).map((term) => 2 * term + 1)];
@@ -243,7 +243,7 @@ test('R8: the window is free again after a thousand disconnections', () => {
   assert.equal(cluster.take({ kind: 'append' }).length, 2);
 });
 
-test('R8: an append lost on a connection that stays is found out by heartbeats', () => {
+test('R8: heartbeats detect an append that was lost on an open connection', () => {
   const cluster = Cluster.of(2);
   cluster.elect('n1');
   cluster.propose('n1', 'x');
@@ -255,7 +255,7 @@ test('R8: an append lost on a connection that stays is found out by heartbeats',
   assert.equal(cluster.get('n1').raft.commit, 4);
 });
 
-test('R9: a single voter commits and applies nothing that its disk has not', () => {
+test('R9: a single voter commits and applies only durable entries', () => {
   const cluster = Cluster.of(1);
   const member = cluster.get('n1');
   cluster.tick('n1');
@@ -271,7 +271,7 @@ test('R9: a single voter commits and applies nothing that its disk has not', () 
   assert.deepEqual([member.raft.commit, member.applied], [3, 3]);
 });
 
-test('R10: a follower acknowledges only what its disk has', () => {
+test('R10: a follower acknowledges only durable entries', () => {
   const cluster = follower(1, []);
   const member = cluster.get('n2');
   member.autoIo = false;
@@ -282,14 +282,14 @@ test('R10: a follower acknowledges only what its disk has', () => {
   member.finishWrites(1);
   const reply = answer(cluster);
   assert.equal(reply?.kind === 'append-reply' && reply.index, 2);
-  // The same entries again: the acknowledgement needs no new write, but the old one.
+  // A duplicate append needs no new write, but its reply must wait for the pending one.
   cluster.step(append(1, [0, 0], entries));
   assert.equal(cluster.wire.length, 0);
   member.finishWrites();
   assert.equal(cluster.take({ from: 'n2' }).length, 2);
 });
 
-test('R12: an equal entry written again meanwhile waits for the second write', () => {
+test('R12: an entry that is rewritten during its write waits for the second write', () => {
   const cluster = follower(1, []);
   const member = cluster.get('n2');
   member.autoIo = false;
@@ -315,10 +315,10 @@ test('R12: an equal entry written again meanwhile waits for the second write', (
   assert.equal(cluster.take({ from: 'n2', to: 'n1' }).length, 1);
 });
 
-test('R12: what is overwritten before its write was taken is promised to nobody', () => {
+test('R12: an entry that is overwritten before it is written is never acknowledged', () => {
   const cluster = follower(1, []);
   const { raft } = cluster.get('n2');
-  // Two leaders within one turn of the driver.
+  // Appends from two leaders arrive before the driver takes any effects.
   raft.step(append(1, [0, 0], logOf([1, 1])), 0);
   raft.step({ ...append(2, [0, 0], logOf([2])), from: 'n3' }, 0);
   cluster.get('n2').drain();
@@ -338,14 +338,14 @@ test('R13: a heartbeat with a commit index beyond the log means recovering, not 
   assert.equal(raft.commit, 0);
   const reply = answer(cluster);
   assert.equal(reply?.kind === 'heartbeat-reply' && reply.recovering, true);
-  // It votes for nobody meanwhile.
+  // It grants no votes while it is recovering.
   const last = { index: 9, term: 1 };
   cluster.step({ kind: 'vote', from: 'n3', to: 'n2', term: 2, last, transfer: true });
   const refusal = answer(cluster);
   assert.equal(refusal?.kind === 'vote-reply' && refusal.granted, false);
 });
 
-test('R13: an acknowledgement beyond the leader log is the fault of who sent it', () => {
+test('R13: an acknowledgement beyond the end of the log is a protocol error', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.trace = [];
@@ -365,7 +365,7 @@ test('R13: an acknowledgement beyond the leader log is the fault of who sent it'
   assert.equal(cluster.get('n1').raft.status().progress[0]?.match, 1);
 });
 
-test('R14: every entry is handed to the machine once, in order', () => {
+test('R14: every entry is passed to the state machine once, in order', () => {
   const cluster = Cluster.of(3);
   const seen: number[] = [];
   cluster.onEffects((member, { apply }) => {
@@ -385,7 +385,7 @@ test('R14: every entry is handed to the machine once, in order', () => {
   assert.equal(seen.length, 41);
 });
 
-test('R15: proposals are refused while too much waits for a quorum', () => {
+test('R15: proposals are rejected while too many bytes are uncommitted', () => {
   const cluster = Cluster.of(3, { uncommittedBytesMax: 1000 });
   cluster.elect('n1');
   cluster.partition(['n1'], ['n2', 'n3']);
@@ -402,7 +402,7 @@ test('R15: proposals are refused while too much waits for a quorum', () => {
   assert.ok(cluster.propose('n1', 'y').ok);
 });
 
-test('R16: a proposal is refused with who to ask, and a lost leader fails its reads', () => {
+test('R16: a rejected proposal names the leader, and reads fail when it is lost', () => {
   const cluster = Cluster.of(3);
   assert.deepEqual(cluster.propose('n1', 'a'), { ok: false, reason: 'not-leader', leader: null });
   cluster.elect('n1');
@@ -414,7 +414,7 @@ test('R16: a proposal is refused with who to ask, and a lost leader fails its re
   assert.deepEqual([cluster.read(1), cluster.read(2)], ['failed', 'failed']);
 });
 
-test('R16: a read request that got lost is given up after an election timeout', () => {
+test('R16: a lost read request fails after an election timeout', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.readIndex('n2', 1);
@@ -425,7 +425,7 @@ test('R16: a read request that got lost is given up after an election timeout', 
   assert.equal(cluster.read(1), 'failed');
 });
 
-test('R17: two appends are under way, and what comes meanwhile leaves as one', () => {
+test('R17: while two appends are in flight, new entries are batched into one', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   // With a long pipeline each would be a message of its own (hashicorp/raft #541).
@@ -440,12 +440,12 @@ test('R17: two appends are under way, and what comes meanwhile leaves as one', (
   assert.deepEqual(cluster.take({ to: 'n2', kind: 'append' }).map(sizeOf), [18]);
 });
 
-/** Entries in an append. */
+/** Returns the number of entries in an append. */
 function sizeOf(message: Message): number {
   return message.kind === 'append' ? message.entries.length : 0;
 }
 
-test('R19: nothing is applied before it is on this disk', () => {
+test('R19: an entry is applied only once it is locally durable', () => {
   const cluster = Cluster.of(3);
   const leader = cluster.elect('n1');
   leader.autoIo = false;
@@ -458,7 +458,7 @@ test('R19: nothing is applied before it is on this disk', () => {
   assert.equal(leader.applied, 2);
 });
 
-test('a message is not held back by the disk of the leader', () => {
+test('the leader sends appends without waiting for its own disk', () => {
   const cluster = Cluster.of(3);
   const leader = cluster.elect('n1');
   leader.autoIo = false;
@@ -466,7 +466,7 @@ test('a message is not held back by the disk of the leader', () => {
   assert.equal(cluster.take({ kind: 'append' }).length, 2);
 });
 
-test('takeEffects() makes one append, one write and one message per follower of a turn', () => {
+test('takeEffects() batches proposals into one write and one message per follower', () => {
   const cluster = Cluster.of(3);
   const leader = cluster.elect('n1');
   leader.autoIo = false;
@@ -482,7 +482,7 @@ test('takeEffects() makes one append, one write and one message per follower of 
   }
 });
 
-test('the commit index is told after commitNoticeDelayMs, or with the next append', () => {
+test('the commit index is sent after commitNoticeDelayMs, or with the next append', () => {
   const cluster = Cluster.of(3, { commitNoticeDelayMs: 5 });
   cluster.elect('n1');
   cluster.propose('n1', 'a');

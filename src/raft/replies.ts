@@ -5,12 +5,12 @@ import type { Progress } from './progress.ts';
 import { confirmReads } from './reads.ts';
 import type { Leader, State } from './state.ts';
 
-/** A peer answers an append: it has everything up to an index, or lacks what came before. */
+/** Handles a peer's acknowledgement or rejection of an append. */
 export function onAppendReply(state: State, leader: Leader, message: AppendReply): void {
   const progress = leader.peers.get(message.from);
   if (progress === undefined) return;
   const { index, hint } = message;
-  // The beginning is never refused: this only told a term we have meanwhile reached.
+  // A rejection of index 0 only reports the peer's term, which we have reached since.
   if (hint !== null && index === 0) return;
   if (hint === null && index > state.log.last) {
     const reason = `${message.from} acknowledges ${index}, the log ends at ${state.log.last}`;
@@ -20,7 +20,7 @@ export function onAppendReply(state: State, leader: Leader, message: AppendReply
   noteAnswer(state, progress, message);
   if (hint === null) accepted(state, progress, index);
   else if (progress.rejects(index)) {
-    // Between the hint and `index` the peer holds only terms that we do not have there.
+    // Skip the entries between the hint and `index`: their terms cannot match ours.
     const { start } = state.log;
     const common =
       hint.index < start.index ? hint.index : state.log.lastNotNewer(hint, start.index);
@@ -31,7 +31,7 @@ export function onAppendReply(state: State, leader: Leader, message: AppendReply
   dropRemoved(state, leader, false);
 }
 
-/** A peer is there, and still thinks that we lead. */
+/** Handles a heartbeat reply, which shows that the peer still recognizes this leader. */
 export function onHeartbeatReply(state: State, leader: Leader, message: HeartbeatReply): void {
   const progress = leader.peers.get(message.from);
   if (progress === undefined) return;
@@ -47,7 +47,7 @@ function noteAnswer(state: State, progress: Progress, answer: AppendReply | Hear
   if (answer.sentAtMs > 0) {
     progress.sentAtEchoMs = Math.max(progress.sentAtEchoMs, answer.sentAtMs);
   }
-  // It lost entries after it acknowledged them: what we knew of its log is void.
+  // The peer lost acknowledged entries, so its recorded progress is no longer valid.
   if (answer.recovering && !progress.recovering) progress.forget(state.log.last + 1);
   progress.recovering = answer.recovering;
   progress.fit = answer.fit;
@@ -59,7 +59,7 @@ function accepted(state: State, progress: Progress, index: number): void {
     progress.becomeReplicate();
   } else if (progress.state === 'snapshot') {
     if (progress.match >= state.log.start.index) progress.becomeReplicate();
-    // It has the state it was sent, and the log moved on meanwhile: it needs a newer one.
+    // The peer installed the snapshot, but the log was compacted further. It needs a newer one.
     else if (progress.match >= progress.snapshotIndex) progress.becomeProbe(progress.match + 1);
   }
 }

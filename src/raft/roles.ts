@@ -8,7 +8,7 @@ import { participants } from './quorum.ts';
 import { ReadRounds } from './read-rounds.ts';
 import type { Leader, State } from './state.ts';
 
-/** Follows `leader`, or nobody yet, in `term`. What a leader had pending fails here. */
+/** Becomes a follower of `leader` (null if unknown) in `term`. Fails a leader's pending reads. */
 export function becomeFollower(state: State, term: Term, leader: NodeId | null): void {
   assert(term >= state.term, () => `Term cannot go back from ${state.term} to ${term}`);
   if (state.role.kind === 'leader') failLeaderReads(state, state.role.reads);
@@ -18,19 +18,19 @@ export function becomeFollower(state: State, term: Term, leader: NodeId | null):
   redrawTimer(state);
 }
 
-/** Asks for permission to stand; neither term nor vote change. */
+/** Enters the pre-vote phase, without changing the term or the vote. */
 export function becomePreCandidate(state: State): void {
-  assert(state.role.kind !== 'leader', () => 'A leader does not stand for election');
-  assert(state.promotable, () => `${state.id} must not stand for election`);
+  assert(state.role.kind !== 'leader', () => 'A leader cannot start an election');
+  assert(state.promotable, () => `${state.id} is not allowed to start an election`);
   setLeader(state, null);
   state.role = { kind: 'pre-candidate', votes: new Map([[state.id, true]]) };
   redrawTimer(state);
 }
 
-/** Stands for election in the next term, with its own vote, which counts once it is durable. */
+/** Becomes a candidate in the next term and votes for itself. The vote counts once durable. */
 export function becomeCandidate(state: State): void {
-  assert(state.role.kind !== 'leader', () => 'A leader does not stand for election');
-  assert(state.promotable, () => `${state.id} must not stand for election`);
+  assert(state.role.kind !== 'leader', () => 'A leader cannot start an election');
+  assert(state.promotable, () => `${state.id} is not allowed to start an election`);
   enterTerm(state, state.term + 1, state.id);
   setLeader(state, null);
   const ticket = state.writes.hardStateTicket;
@@ -38,7 +38,7 @@ export function becomeCandidate(state: State): void {
   redrawTimer(state);
 }
 
-/** Leads its term, starting with a no-op: everything before it commits with it. */
+/** Becomes the leader and appends a no-op entry, whose commit also commits all earlier entries. */
 export function becomeLeader(state: State): void {
   assert(state.role.kind === 'candidate', () => `A ${state.role.kind} cannot become leader`);
   const { settings } = state;
@@ -66,7 +66,7 @@ export function becomeLeader(state: State): void {
   appendNoop(state);
 }
 
-/** Adopts the vote without another change; the term is ours already. */
+/** Records a vote for `candidate` in the current term. */
 export function castVote(state: State, candidate: NodeId): void {
   assert(
     state.vote === null || state.vote === candidate,

@@ -3,7 +3,7 @@ import type { Progress } from './progress.ts';
 import { isVoter } from './quorum.ts';
 import type { Leader, State } from './state.ts';
 
-/** Sends every peer what it may get now: entries within the window, and the commit index. */
+/** Sends each peer new entries, as far as its window allows, and the commit index if it is due. */
 export function sendAppends(state: State, leader: Leader): void {
   const { noticeDueMs } = leader;
   const due =
@@ -28,11 +28,11 @@ export function sendAppends(state: State, leader: Leader): void {
   }
 }
 
-/** Tells peers that there is a leader, what is committed, and asks them to confirm that. */
+/** Sends a heartbeat with the commit index to all peers, or to voters only. */
 export function sendHeartbeats(state: State, leader: Leader, who: 'all' | 'voters'): void {
   for (const progress of leader.peers.values()) {
     if (who === 'voters' && !isVoter(state.config, progress.id)) continue;
-    // Beyond `match` the peer may hold something else: a heartbeat verifies nothing.
+    // Cap at `match`: the peer's later entries may differ, and a heartbeat does not check them.
     const commit = Math.min(progress.match, state.commit);
     progress.toldCommit = Math.max(progress.toldCommit, commit);
     state.outbox.send({
@@ -64,7 +64,7 @@ function sendEntries(state: State, progress: Progress): void {
   }
 }
 
-/** How far one append after `after` reaches. */
+/** Returns the last index that fits in one append starting after `after`. */
 function throughOf(state: State, after: Index): Index {
   const { log, settings } = state;
   if (after >= log.last || after < log.start.index) return after;
@@ -96,7 +96,7 @@ function sendAppend(state: State, progress: Progress, through: Index): void {
   progress.sent(through, log.bytes(after, through));
 }
 
-/** Whether a peer could use a higher commit index than it was told. */
+/** Whether the peer was sent entries that it does not yet know to be committed. */
 function isUntold(state: State, progress: Progress): boolean {
   return (
     progress.state === 'replicate' &&

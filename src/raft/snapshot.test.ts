@@ -14,7 +14,7 @@ function nodeWith(cluster: Cluster, id: string, terms: readonly number[]): Membe
   return cluster.add(id, image);
 }
 
-test('S2: an installed snapshot leaves nothing of a log that conflicts, or of a longer one', () => {
+test('S2: installing a snapshot discards a conflicting log, even a longer one', () => {
   const cluster = new Cluster();
   const member = nodeWith(cluster, 'n2', [1, 1, 2, 2, 2, 2]);
   const mark = { index: 4, term: 3, config: configOf(VOTERS) };
@@ -26,7 +26,7 @@ test('S2: an installed snapshot leaves nothing of a log that conflicts, or of a 
   assert.equal(member.raft.term(4), 3);
 });
 
-test('a snapshot the log leads to moves the commit index and is not installed', () => {
+test('a snapshot that matches the log advances the commit index and is not installed', () => {
   const cluster = new Cluster();
   const member = nodeWith(cluster, 'n2', [1, 1, 2, 2, 2, 2]);
   const mark = { index: 4, term: 2, config: configOf(VOTERS) };
@@ -52,14 +52,14 @@ test('S9: an older snapshot, or one of the same index, changes nothing', () => {
     }
   };
   offer();
-  // Also when the log does not reach back to it any more.
+  // The same holds after the log was compacted past the snapshot.
   raft.compact(3);
   offer();
   const leader = cluster.get('n1').raft;
   assert.equal(leader.snapshotReceived({ index: 9, term: 1, config }), false);
 });
 
-test('S5: the log forgets only what the machine was said to hold', () => {
+test('S5: only applied entries can be compacted', () => {
   const cluster = Cluster.of(3);
   const leader = cluster.elect('n1');
   cluster.propose('n1', 'a', 'b', 'c');
@@ -73,14 +73,14 @@ test('S5: the log forgets only what the machine was said to hold', () => {
     leader.image.entries.map(({ index }) => index),
     [4],
   );
-  // A restart from there knows the term of the last entry it forgot.
+  // After a restart the node still knows the term of the last compacted entry.
   cluster.crash('n1');
   cluster.restart('n1');
   assert.deepEqual([leader.raft.term(3), leader.raft.term(2)], [1, null]);
   assert.equal(leader.raft.status().first, 4);
 });
 
-test('a snapshot of a term nobody told us about raises ours', () => {
+test('a snapshot from a newer term raises the term of the receiver', () => {
   const cluster = new Cluster();
   const member = nodeWith(cluster, 'n2', [1]);
   const mark = { index: 9, term: 8, config: configOf(VOTERS) };
@@ -111,7 +111,7 @@ test('a follower that lags behind a compaction is sent a snapshot, then entries'
   assert.deepEqual(cluster.get('n3').machine, leader.machine);
 });
 
-test('a snapshot that fails is tried again after the peer showed itself', () => {
+test('a failed snapshot transfer is retried once the peer responds', () => {
   const cluster = Cluster.of(3);
   const leader = cluster.elect('n1');
   cluster.partition(['n3'], ['n1', 'n2']);
@@ -129,7 +129,7 @@ test('a snapshot that fails is tried again after the peer showed itself', () => 
   assert.equal(leader.wantedSnapshots.length, 1);
 });
 
-test('a log that was compacted while its snapshot travelled asks for a newer one', () => {
+test('the leader requests a newer snapshot if it compacts its log during the transfer', () => {
   const cluster = Cluster.of(3);
   const leader = cluster.elect('n1');
   cluster.partition(['n3'], ['n1', 'n2']);
@@ -153,7 +153,7 @@ test('a log that was compacted while its snapshot travelled asks for a newer one
   assert.deepEqual(leader.wantedSnapshots, [{ to: 'n3', minimum: { index: 6, term: 1 } }]);
 });
 
-test('recovering: a node that lost entries comes back with the help of a leader only', () => {
+test('recovering: a node that lost entries recovers only through a leader', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.propose('n1', 'a', 'b');
@@ -172,7 +172,7 @@ test('recovering: a node that lost entries comes back with the help of a leader 
   assert.equal(lost.image.recovering, false);
 });
 
-test('recovering: a leader that has not committed in its term heals nobody', () => {
+test('recovering: recovery waits until the leader has committed in its own term', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.propose('n1', 'a');
@@ -186,7 +186,7 @@ test('recovering: a leader that has not committed in its term heals nobody', () 
   cluster.wire = [];
   const echo = { readSequence: 0, sentAtMs: 0 };
   const entries = cluster.get('n1').raft.entries(1, 2);
-  // All that this leader of term 2 knows to be committed is of term 1.
+  // The leader of term 2 has so far committed only entries of term 1.
   cluster.step({
     kind: 'append',
     from: 'n2',
@@ -202,7 +202,7 @@ test('recovering: a leader that has not committed in its term heals nobody', () 
   assert.equal(reply?.kind === 'append-reply' && reply.recovering, true);
 });
 
-test('recovering: it ends when what was missing is durable, not when it arrived', () => {
+test('recovering: recovery ends only when the missing entries are durable', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.propose('n1', 'a');
@@ -222,7 +222,7 @@ test('recovering: it ends when what was missing is durable, not when it arrived'
   assert.equal(lost.raft.status().recovering, false);
 });
 
-test('recovering: what such a node acknowledges is not counted, however often', () => {
+test('recovering: acknowledgements from a recovering node are never counted', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.run(100);
@@ -258,7 +258,7 @@ test('recovering: what such a node acknowledges is not counted, however often', 
   assert.equal(cluster.get('n1').raft.commit, 2, 'normal again: now it counts');
 });
 
-test('recovering: a lossy connection voids what was known of the peer', () => {
+test('recovering: the leader resets the progress of a peer that reconnects with data loss', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.propose('n1', 'a', 'b');
@@ -273,12 +273,12 @@ test('recovering: a lossy connection voids what was known of the peer', () => {
   assert.equal(beat?.kind === 'heartbeat' && beat.commit, 0);
 });
 
-test('recovering: it ends without a write, whatever told first what is committed', () => {
+test('recovering: recovery ends without new writes, however the commit index arrives', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.propose('n1', 'a', 'b');
   cluster.run(100);
-  // The power fails everywhere; the disk of n3 comes back with a loss.
+  // All nodes lose power, and n3 also loses entries.
   for (const id of ['n1', 'n2', 'n3']) cluster.crash(id);
   const lost = cluster.get('n3');
   lost.image.recovering = true;
@@ -291,7 +291,7 @@ test('recovering: it ends without a write, whatever told first what is committed
     cluster.get('n2').drain();
     cluster.deliver();
   }
-  // n3 is faster than the voter that counts; somebody reads meanwhile.
+  // The recovering n3 responds before the healthy n2, and a read arrives meanwhile.
   cluster.get('n2').autoIo = false;
   cluster.stabilize();
   cluster.readIndex('n1', 1);
@@ -303,13 +303,13 @@ test('recovering: it ends without a write, whatever told first what is committed
   cluster.run(10_000);
   assert.equal(lost.raft.commit, 4);
   assert.equal(lost.raft.status().recovering, false, 'it has had everything for ten seconds');
-  // Two whole nodes are left: they must be able to go on.
+  // The two remaining nodes are healthy now, so they must make progress.
   cluster.crash('n1');
   cluster.run(10_000);
   assert.equal(cluster.leaders().length, 1);
 });
 
-test('connectionOpened() asks a peer of which nothing is known what it has, for no copy', () => {
+test('connectionOpened() probes a peer with an unknown log instead of sending a snapshot', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.propose('n1', 'a', 'b');

@@ -8,14 +8,14 @@ import { becomeFollower } from './roles.ts';
 import type { State } from './state.ts';
 
 /**
- * A verified, durable machine state arrived. Installed when it is ahead of us and the log does not
- * lead there: then the log, which may conflict, goes whole. Returns whether the driver must put it
- * in place of the machine's state.
+ * Handles a received snapshot that is verified and durable. If it is ahead of the commit index and
+ * the log does not contain its last entry, the whole log is discarded. Returns whether the driver
+ * must install the snapshot in the state machine.
  */
 export function receiveSnapshot(state: State, mark: SnapshotMark): boolean {
   const { index, term } = mark;
-  // It came out of band, maybe ahead of any message of that term. The hard state must not be behind
-  // the log.
+  // Snapshots arrive out of band, possibly before any message of their term. The current term must
+  // not be lower than the log's last term.
   if (term > state.term) becomeFollower(state, term, null);
   const install = index > state.commit && state.role.kind !== 'leader';
   const known = install && index <= state.trusted && state.log.matches({ index, term });
@@ -35,7 +35,7 @@ export function receiveSnapshot(state: State, mark: SnapshotMark): boolean {
   return install && !known;
 }
 
-/** The state of a stream to a peer: done, or given up. */
+/** Records that a snapshot transfer to `peer` succeeded or failed. */
 export function snapshotStatus(state: State, peer: NodeId, ok: boolean): void {
   if (state.role.kind !== 'leader') return;
   const progress = state.role.peers.get(peer);
@@ -45,10 +45,10 @@ export function snapshotStatus(state: State, peer: NodeId, ok: boolean): void {
   if (!ok) progress.pauseProbe();
 }
 
-/** The machine's state up to `index` is durable: the log need not hold that any more. */
+/** Removes log entries up to `index`, which the state machine must have applied durably. */
 export function compact(state: State, index: Index): void {
   assert(index <= state.applied, () => `Cannot compact to ${index}: applied is ${state.applied}`);
-  // A machine that is ahead of a log with losses covers it, but cannot say with what term.
+  // After log loss the state machine can be ahead of the log; the term at `index` is then unknown.
   if (index <= state.log.start.index || index > Math.min(state.log.last, state.trusted)) return;
   const term = must(state.log.term(index), () => `No term at ${index}`);
   state.log.compact(index);
@@ -56,7 +56,7 @@ export function compact(state: State, index: Index): void {
   state.writes.compacted({ index, term, config });
 }
 
-/** Acknowledges by itself what a snapshot brought: no append did. */
+/** Acknowledges a received snapshot by sending the leader an unsolicited append reply. */
 function tellLeader(state: State): void {
   if (state.leader === null || state.role.kind !== 'follower') return;
   const { commit: index, id: from, leader: to, term, recovering } = state;

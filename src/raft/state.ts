@@ -15,108 +15,111 @@ import { isJoint, isVoter } from './quorum.ts';
 import type { ReadRounds } from './read-rounds.ts';
 import { Writes } from './writes.ts';
 
-/** What a node finds on its disk when it starts. Everything in it is durable. */
+/** The durable state that a node reads from disk at startup. */
 export interface Restored {
   readonly hardState: HardState;
   /** Where the log starts; index 0, term 0 when nothing was compacted. */
   readonly mark: SnapshotMark;
   readonly entries: readonly Entry[];
-  /** As last written; a hint. */
+  /** The commit index last written to disk. The actual one may be higher. */
   readonly commit: Index;
-  /** What the machine's state contains. */
+  /** The last index that the state machine has applied. */
   readonly applied: Index;
   /** Storage found that acknowledged entries may be missing. */
   readonly recovering: boolean;
-  /** The log on disk is of no use: the first write puts this one in its place. */
+  /** Set if the log on disk is unusable. The first write then replaces it. */
   readonly replacesLog?: true;
 }
 
-/** What a role knows beyond what every node knows. Dies with the role. */
+/** State specific to the current role. It is discarded when the role changes. */
 export type RoleState = Follower | PreCandidate | Candidate | Leader;
 
 interface Follower {
   readonly kind: 'follower';
 }
 
-/** Asks whether an election could be won, without touching its term (thesis 9.6). */
+/** State of a node that collects pre-votes before it increments its term (thesis 9.6). */
 export interface PreCandidate {
   readonly kind: 'pre-candidate';
   readonly votes: Map<NodeId, boolean>;
 }
 
-/** Asks for votes in its term. */
+/** State of a node that collects votes in the current term. */
 export interface Candidate {
   readonly kind: 'candidate';
   readonly votes: Map<NodeId, boolean>;
-  /** Our vote for ourselves counts once this is durable. */
+  /** The write that persists the candidate's own vote. The vote counts once it is durable. */
   readonly ticket: number;
 }
 
-/** Speaks for its term. */
+/** State of the leader of the current term. */
 export interface Leader {
   readonly kind: 'leader';
-  /** Our first entry: once it is committed we know everything that was (thesis 6.4, figure 8). */
+  /** Index of this term's first entry. Once it commits, `commit` is up to date (thesis 6.4). */
   readonly firstOwn: Index;
-  /** Everyone but ourselves. */
+  /** Replication progress of every other member. */
   readonly peers: Map<NodeId, Progress>;
   readonly reads: ReadRounds;
   transfer: Transfer | null;
-  /** TimeoutNow left in this term: it may still arrive, so no lease until the term ends. */
+  /** Whether TimeoutNow was sent in this term. It can arrive late, so leases stay disabled. */
   timeoutNowSent: boolean;
   heartbeatDueMs: number;
   quorumDueMs: number;
-  /** When followers must have been told the commit index; null when they were. */
+  /** Deadline for sending the commit index to followers; null if they all have it. */
   noticeDueMs: number | null;
-  /** The configuration without us is committed: tell everyone, then step down. */
+  /** This leader's removal is committed. It notifies the followers and then steps down. */
   leaving: boolean;
 }
 
-/** A hand-over under way (thesis 3.10). */
+/** A leadership transfer in progress (thesis 3.10). */
 export interface Transfer {
   readonly to: NodeId;
-  /** Null until the next tick, which knows the time. */
+  /** When the transfer times out. Null until the next tick supplies the current time. */
   abortAtMs: number | null;
   sent: boolean;
 }
 
 /**
- * How well a node can lead. `fit`: like any other. `limited`: it can, but hands over to a member
- * that is fit (its disk is full). `unfit`: its state is wrong, or it has none; it leads only when
- * nobody else can, since the end of the log may be here alone, takes no proposals, and hands over
- * to the first that has that.
+ * How suitable a node is as leader.
+ *
+ * - `fit`: no restrictions.
+ * - `limited`: it can lead, but transfers leadership to a fit member (its disk is full).
+ * - `unfit`: its data is wrong or absent. It leads only if no other node can, because it may have
+ *   the only copy of the newest entries. It rejects proposals and transfers leadership as soon as a
+ *   follower has caught up.
  */
 export type Fitness = 'fit' | 'limited' | 'unfit';
 
-/** How long a node waits to be called to office. */
+/** The timer that decides when a node starts an election. */
 export interface ElectionTimer {
-  /** When to stand, or to forget a silent leader for those who may not. */
+  /** When to start an election. A node that may not campaign clears its known leader instead. */
   dueMs: number;
-  /** Drawn at each change of role, in [ET, 2 ET) (Raft §5.2). */
+  /** Between one and two election timeouts, chosen randomly at each role change (Raft §5.2). */
   timeoutMs: number;
   /**
-   * Campaigns since the connection to the leader closed, which follow each other faster; null when
-   * it did not, or when they were too many.
+   * Number of fast failover campaigns since the connection to the leader closed. Null if no fast
+   * failover is in progress, or if its retries are exhausted.
    */
   failoverCampaigns: number | null;
-  /** The connection just closed: the next tick, which knows the time, sets the timer. */
+  /** The connection to the leader just closed. The next tick schedules an early campaign. */
   failoverArmed: boolean;
 }
 
-/** When this node last heard a leader. */
+/** This node's most recent contact with a leader. */
 export interface LeaderContact {
-  /** When, and whom; the promise of a lease outlives the term. */
+  /** Time and sender of the last leader message. Kept across terms, because leases rely on it. */
   heardMs: number;
   heardFrom: NodeId | null;
-  /** Its connection closed since: it is presumed dead, votes need not be refused for it. */
+  /** The leader's connection has closed since, so this node may vote for other candidates. */
   lost: boolean;
 }
 
 /**
- * Everything a node of a group knows. The files of this room are functions over it, by concern;
- * only `roles.ts` assigns `role`, `term`, `vote` and `leader`.
+ * The complete Raft state of one node in one group. The other files in this module are functions
+ * that operate on it. Only `roles.ts` assigns `role`, `term`, `vote` and `leader`.
  *
- * What holds between inputs: `start <= commit <= last`; `applying <= max(commit, applied as
- * restored)`; a leader has a vote of its own in its term; a recovering node is a follower.
+ * Invariants between inputs: `start <= commit <= last`; `applying <= max(commit, applied as
+ * restored)`; a leader has voted for itself in its term; a recovering node is a follower.
  */
 export class State {
   readonly settings: Settings;
@@ -133,31 +136,31 @@ export class State {
   role: RoleState = { kind: 'follower' };
 
   commit: Index;
-  /** Handed to the machine. */
+  /** The last index passed to the state machine. */
   applying: Index;
-  /** Reported by the machine. */
+  /** The last index that the state machine has reported as applied. */
   applied: Index;
 
   now: number;
   lastTickMs: number;
-  /** The tick before was too late to judge silence by; see timing.ts. */
+  /** The previous tick ran late, so its timeout check was postponed; see timing.ts. */
   judgementDeferred = false;
   readonly timer: ElectionTimer;
   readonly contact: LeaderContact;
 
-  /** What the driver says of this node. */
+  /** How suitable this node is as leader, as set by the driver. */
   fitness: Fitness = 'fit';
 
   recovering: boolean;
-  /** Recovering ends when this ticket is durable; null while that is not in sight. */
+  /** Recovering mode ends when this write is durable. Null until the log has caught up. */
   recoveredTicket: number | null = null;
-  /** How far this log is known to be a leader's; while recovering, see recovery.ts. */
+  /** The index up to which the log is verified. Infinite unless recovering; see recovery.ts. */
   trusted: Index = Number.POSITIVE_INFINITY;
 
-  /** Read rounds started by this process, in any reign. */
+  /** Number of read rounds started by this process, across all terms. */
   readSequence = 0;
 
-  /** What the driver was told last. */
+  /** The values last reported to the driver, used to detect changes. */
   readonly told: { leadership: Leadership; config: Config; recovering: boolean };
 
   constructor(settings: Settings, restored: Restored, context: { random: Random; now: number }) {
@@ -173,28 +176,28 @@ export class State {
     this.vote = hardState.vote;
     assert(
       this.log.lastPosition.term <= this.term,
-      () => `The log is of term ${this.log.lastPosition.term}, the hard state of ${this.term}`,
+      () => `The last log term ${this.log.lastPosition.term} exceeds the stored term ${this.term}`,
     );
     assert(
       restored.applied >= mark.index,
       () => `The machine's state ends at ${restored.applied}, the log starts at ${mark.index}`,
     );
-    // Applied was committed. Beyond the log's end, both say that entries were lost.
+    // Applied entries are committed. A commit index beyond the log means that entries were lost.
     const told = Math.max(restored.commit, mark.index);
     const committed = Math.max(told, restored.applied);
     this.recovering = restored.recovering || committed > this.log.last;
-    // Of a log with losses it is not known that its entries are the ones that were applied.
+    // After log loss, the remaining entries may differ from those applied, so ignore `applied`.
     this.commit = Math.min(restored.recovering ? told : committed, this.log.last);
     if (this.recovering) this.trusted = this.commit;
     this.applied = restored.applied;
     this.applying = restored.applied;
     this.now = context.now;
     this.lastTickMs = context.now;
-    // A lease this node promised before it stopped is not on disk: behave as if it had just.
+    // Leases are not persisted, so assume that a leader was heard from just before the restart.
     this.contact = { heardMs: context.now, heardFrom: null, lost: false };
     const timeoutMs = drawTimeout(settings, context.random);
-    // An only voter has nobody to wait for; it stands like everyone else, in a new term (openraft
-    // skipped the election once, and reused a term).
+    // A single voter campaigns immediately. It still holds an election, to get a new term (openraft
+    // once skipped the election and reused a term).
     const alone = this.config.voters.length === 1 && !isJoint(this.config) && this.isVoter;
     this.timer = {
       timeoutMs,
@@ -214,7 +217,7 @@ export class State {
     return this.settings.id;
   }
 
-  /** The configuration in force. */
+  /** The current configuration, which may not be committed yet. */
   get config(): Config {
     return this.configs.current;
   }
@@ -229,9 +232,9 @@ export class State {
   }
 
   /**
-   * Whether this node may stand for election. A voter whose removal is not committed must: it may
-   * hold the longest log, which the others need its help to replace, or its vote for good (thesis
-   * 4.2.2). It is elected by those who are left, without counting itself.
+   * Whether this node may start an election. A voter whose removal is not committed yet may: if it
+   * has the longest log and the others need its vote, no other node can win (thesis 4.2.2). Its own
+   * vote does not count in that election.
    */
   get promotable(): boolean {
     return (this.isVoter || this.#wasVoter) && !this.recovering && !this.writes.installing;
@@ -243,7 +246,7 @@ export class State {
   }
 }
 
-/** A fresh election timeout, in [ET, 2 ET). */
+/** Returns a random timeout between one and two times `electionTimeoutMs`. */
 export function drawTimeout(settings: Settings, random: Random): number {
   const minimum = Math.ceil(settings.electionTimeoutMs);
   return between(random, minimum, 2 * minimum);

@@ -5,7 +5,7 @@ import type { Index, Term } from './entry.ts';
 import type { ProgressState } from './progress.ts';
 import type { State } from './state.ts';
 
-/** What a node knows, for people, metrics and tests. */
+/** A node's Raft state, for status output, metrics and tests. */
 export interface RaftStatus {
   readonly id: NodeId;
   readonly group: GroupId;
@@ -20,17 +20,17 @@ export interface RaftStatus {
   readonly first: Index;
   readonly last: Index;
   readonly config: Config;
-  /** Where the configuration in force was appended; it is committed when `commit` reaches it. */
+  /** Index of the current configuration's entry. It is committed when `commit` reaches it. */
   readonly configIndex: Index;
   readonly recovering: boolean;
-  /** Whom the leadership is being handed to. */
+  /** The target of the leadership transfer in progress, or null. */
   readonly transferring: NodeId | null;
   readonly uncommittedBytes: number;
-  /** What a leader knows of the others; empty in every other role. */
+  /** Replication progress of each peer; empty unless this node is the leader. */
   readonly progress: readonly PeerStatus[];
 }
 
-/** What a leader knows of one of the others. */
+/** The leader's view of one peer's replication progress. */
 export interface PeerStatus {
   readonly id: NodeId;
   readonly state: ProgressState;
@@ -42,7 +42,7 @@ export interface PeerStatus {
   readonly recovering: boolean;
 }
 
-/** A copy of what a node knows. */
+/** Returns a copy of the node's current Raft status. */
 export function statusOf(state: State): RaftStatus {
   const { role, log } = state;
   const leader = role.kind === 'leader' ? role : null;
@@ -79,12 +79,12 @@ export function statusOf(state: State): RaftStatus {
   };
 }
 
-/** Who leads, as this node sees it. */
+/** Returns this node's view of the current term, its own role and the leader. */
 export function leadershipOf(state: State): Leadership {
   return { term: state.term, role: roleOf(state), leader: state.leader };
 }
 
-/** A learner is whoever follows without a vote. */
+/** Returns the node's role. A follower that is not a voter is reported as a learner. */
 export function roleOf({ role: { kind }, isVoter }: State): Role {
   return kind === 'follower' && !isVoter ? 'learner' : kind;
 }

@@ -14,7 +14,7 @@ import { becomeFollower } from './roles.ts';
 import type { State } from './state.ts';
 import { impossible } from './validate.ts';
 
-/** Takes in a message. Whatever it says, this does not throw. */
+/** Processes a received message. Never throws, even if the message is invalid. */
 export function step(state: State, message: Message, now: number): void {
   state.now = Math.max(state.now, now);
   if (message.to !== state.id || message.from === state.id) {
@@ -31,13 +31,13 @@ export function step(state: State, message: Message, now: number): void {
   else if (message.term === state.term || stepNewer(state, message)) dispatch(state, message);
 }
 
-/** A newer term; returns whether the message is for us still. */
+/** Handles a message from a newer term. Returns whether it should be processed further. */
 function stepNewer(state: State, message: Message): boolean {
   switch (message.kind) {
     case 'pre-vote':
       return !hearsLeader(state, message.from);
     case 'pre-vote-reply':
-      // A grant names the term asked for, which nobody has entered yet.
+      // A grant carries the proposed term, which has not started yet, so do not adopt it.
       if (!message.granted) becomeFollower(state, message.term, null);
       return true;
     case 'vote':
@@ -61,9 +61,9 @@ function stepNewer(state: State, message: Message): boolean {
 }
 
 /**
- * An older term. Who would wait for us in vain is told ours: an isolated leader and a node with a
- * higher term find each other that way; without an answer to its pre-vote, a node with a lower term
- * and the longer log could block everyone for good.
+ * Handles a message from an older term by replying with the current term where the sender needs it.
+ * This makes a stale leader step down. It also updates a pre-candidate with a lower term but a
+ * longer log, which could otherwise block elections forever.
  */
 function stepOlder(state: State, message: Message): void {
   const { id: from, term } = state;

@@ -8,7 +8,7 @@ import { sendHeartbeats } from './sending.ts';
 import type { Leader, State } from './state.ts';
 import { checkTransfer } from './transfer.ts';
 
-/** Time passed. */
+/** Advances the time to `now` and runs the timers that are due. */
 export function tick(state: State, now: number): void {
   state.now = Math.max(state.now, now);
   const late = state.now - state.lastTickMs > state.settings.heartbeatIntervalMs;
@@ -24,7 +24,7 @@ export function deadline(state: State): number {
   const { role, timer } = state;
   if (state.judgementDeferred || timer.failoverArmed) return state.lastTickMs;
   if (role.kind === 'leader') {
-    // Its followers are judged with a heartbeat.
+    // The quorum check needs no deadline of its own: it runs on a heartbeat tick.
     return Math.min(
       role.heartbeatDueMs,
       role.noticeDueMs ?? Number.POSITIVE_INFINITY,
@@ -38,7 +38,7 @@ export function deadline(state: State): number {
 function tickLeader(state: State, leader: Leader): void {
   checkTransfer(state, leader);
   if (state.now < leader.heartbeatDueMs) return;
-  // At multiples of the interval, so that all groups of a node send theirs together.
+  // Align to multiples of the interval, so that all groups of a node send heartbeats together.
   const { heartbeatIntervalMs } = state.settings;
   leader.heartbeatDueMs = (Math.floor(state.now / heartbeatIntervalMs) + 1) * heartbeatIntervalMs;
   joinHeartbeat(state, leader);
@@ -46,10 +46,10 @@ function tickLeader(state: State, leader: Leader): void {
 }
 
 /**
- * Judges silence: a follower its leader's, a leader its followers'. But after a stall of this very
- * process (a blocked loop, a paused machine) timers fire before the messages that piled up are
- * read, and the silence is our own. So a tick that comes late judges nothing: it asks to be called
- * again after one poll. At most once in a row, or a driver that ticks slowly would never judge.
+ * Checks the election timeout on a follower, or the quorum on a leader. After this process stalls
+ * (a blocked event loop, a paused VM), timers fire before queued messages are read, so healthy
+ * peers would appear to be down. A late tick therefore postpones the check until after one I/O
+ * poll. It never does so twice in a row, or a driver that ticks slowly would never run the check.
  */
 function judge(state: State, late: boolean): void {
   const { role, timer } = state;
@@ -67,7 +67,7 @@ function judge(state: State, late: boolean): void {
   else onElectionTimeout(state);
 }
 
-/** A leader that hears no quorum leads nobody: its clients should look elsewhere (thesis 6.2). */
+/** Steps down if no quorum has responded recently, so clients try another node (thesis 6.2). */
 function checkQuorum(state: State, leader: Leader): void {
   leader.quorumDueMs = state.now + state.settings.electionTimeoutMs;
   const heard = hasQuorum(
@@ -82,7 +82,7 @@ function checkQuorum(state: State, leader: Leader): void {
   for (const progress of leader.peers.values()) progress.quorumChecked();
 }
 
-/** The request or its answer got lost, as messages may. */
+/** Fails read requests that the leader has not answered within an election timeout. */
 function expireReads(state: State): void {
   const { electionTimeoutMs } = state.settings;
   state.outbox.failReads(state.followerReads.expired(state.now, electionTimeoutMs));

@@ -39,7 +39,7 @@ test('a transfer with duplicated and delayed messages moves at most once', () =>
   assert.equal(cluster.get('n2').raft.currentTerm, 2);
 });
 
-test('a target that lacks entries, or may not stand, ignores TimeoutNow', () => {
+test('a target that lacks entries, or may not campaign, ignores TimeoutNow', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   const message = { kind: 'timeout-now', from: 'n1', to: 'n2', term: 1 } as const;
@@ -56,7 +56,7 @@ test('a target that lacks entries, or may not stand, ignores TimeoutNow', () => 
   assert.equal(cluster.get('n1').raft.transferLeadership('n3').ok, false, 'nor is it chosen');
 });
 
-test('a follower is a target at any moment, also right after a check of the quorum', () => {
+test('a follower is a valid transfer target even right after a quorum check', () => {
   const cluster = Cluster.of(3);
   const leader = cluster.elect('n1');
   let looked = 0;
@@ -75,7 +75,7 @@ test('a follower is a target at any moment, also right after a check of the quor
   assert.ok(looked > 0);
 });
 
-test('the best follower is the one that needs least', () => {
+test('the default transfer target is the most up-to-date follower', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.cut('n1', 'n2');
@@ -88,7 +88,7 @@ test('the best follower is the one that needs least', () => {
   assert.equal(cluster.role('n3'), 'leader');
 });
 
-test('a limited leader hands over to a fit member as soon as it is limited, and once', () => {
+test('a leader that becomes limited transfers leadership once, to a fit member', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.get('n2').raft.setFitness('limited');
@@ -103,7 +103,7 @@ test('a limited leader hands over to a fit member as soon as it is limited, and 
   assert.deepEqual([cluster.role('n3'), cluster.get('n3').raft.currentTerm], ['leader', 2]);
 });
 
-test('a limited leader goes on while no other member is fit, and hands over to the first', () => {
+test('a limited leader keeps leading until another member becomes fit', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.get('n2').raft.setFitness('limited');
@@ -141,7 +141,7 @@ test('a limited leader hands over to another limited member when it is asked to'
   assert.notEqual(cluster.role('n1'), 'leader');
 });
 
-test('a fit leader does not hand over to members that are not', () => {
+test('a fit leader transfers leadership only to fit members', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.get('n2').raft.setFitness('unfit');

@@ -4,19 +4,19 @@ import type { Progress } from './progress.ts';
 import { isVoter } from './quorum.ts';
 import type { Leader, State } from './state.ts';
 
-/** Whether a hand-over was started; the outcome shows as a change of leadership, or not. */
+/** Whether a leadership transfer was started. Its success shows later as a change of leader. */
 export type TransferOutcome =
   | { readonly ok: true }
   | {
       readonly ok: false;
-      /** `no-target`: nobody suitable, or not the one asked for. */
+      /** `no-target`: the requested node cannot lead, or no suitable follower exists. */
       readonly reason: 'not-leader' | 'transferring' | 'no-target';
     };
 
 /**
- * Hands the leadership to `to`, or to the follower that needs least (thesis 3.10). Proposals are
- * refused meanwhile, or the target would never catch up under load (hashicorp/raft #581). Every
- * other role answers at once (#413 blocked forever).
+ * Transfers leadership to `to` or, if it is null, to the most up-to-date follower (thesis 3.10).
+ * Proposals are rejected meanwhile, or the target might never catch up (hashicorp/raft #581). Fails
+ * immediately on a node that is not the leader (hashicorp/raft #413 blocked forever).
  */
 export function transferLeadership(state: State, to: NodeId | null): TransferOutcome {
   const { role } = state;
@@ -24,13 +24,13 @@ export function transferLeadership(state: State, to: NodeId | null): TransferOut
   if (role.transfer !== null) return { ok: false, reason: 'transferring' };
   const target = to === null ? bestTarget(state, role) : role.peers.get(to);
   if (target === undefined || !isSuitable(state, target)) return { ok: false, reason: 'no-target' };
-  // It would not stand, or hand back.
+  // A target that is not fit would either not campaign or transfer leadership straight back.
   if (state.fitness === 'fit' && !target.fit) return { ok: false, reason: 'no-target' };
   role.transfer = { to: target.id, abortAtMs: null, sent: false };
   return { ok: true };
 }
 
-/** Hands over to a member that is fit to lead when this one is not. Without one it goes on. */
+/** If this leader is not fit, transfers leadership to a more suitable member, if there is one. */
 export function yieldLeadership(state: State, leader: Leader): void {
   if (state.fitness === 'fit' || leader.transfer !== null) return;
   const target = bestTarget(state, leader);
@@ -38,7 +38,7 @@ export function yieldLeadership(state: State, leader: Leader): void {
   transferLeadership(state, target.id);
 }
 
-/** Tells the target to stand once it has everything. */
+/** Sends TimeoutNow to the transfer target once its log has caught up. */
 export function continueTransfer(state: State, leader: Leader): void {
   const { transfer } = leader;
   if (transfer === null || transfer.sent) return;
@@ -48,7 +48,7 @@ export function continueTransfer(state: State, leader: Leader): void {
   sendTimeoutNow(state, leader, transfer.to);
 }
 
-/** Gives up after an election timeout; proposals are taken again, leases stay off. */
+/** Aborts a transfer after an election timeout. Proposals resume; leases may stay disabled. */
 export function checkTransfer(state: State, leader: Leader): void {
   const { transfer } = leader;
   if (transfer === null) return;
@@ -56,7 +56,7 @@ export function checkTransfer(state: State, leader: Leader): void {
   if (state.now >= transfer.abortAtMs) leader.transfer = null;
 }
 
-/** Has somebody stand in for a leader that is about to go. */
+/** Tells an up-to-date follower to start an election, because this leader is about to step down. */
 export function appointSuccessor(state: State, leader: Leader): void {
   const target = bestTarget(state, leader, state.log.last);
   if (target !== undefined) sendTimeoutNow(state, leader, target.id);
@@ -69,8 +69,8 @@ function sendTimeoutNow(state: State, leader: Leader, to: NodeId): void {
 }
 
 /**
- * The fittest of those that have everything up to `least`, then the one that needs least. Only of
- * those that entries flow to: where the connection just ended, nobody would take over.
+ * Picks a transfer target among the followers whose log reaches `least`, preferring fit ones, then
+ * the highest match index. Followers that are not replicating are skipped, as they may be down.
  */
 function bestTarget(state: State, leader: Leader, least: Index = 0): Progress | undefined {
   let best: Progress | undefined;

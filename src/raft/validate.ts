@@ -2,17 +2,17 @@ import { decodeConfig } from './config-codec.ts';
 import type { Position } from './entry.ts';
 import type { Append, AppendReply, Message } from './message.ts';
 
-/** Terms have four bytes in the journal; an election a millisecond takes 49 days to get there. */
+/** The journal stores terms in 32 bits, enough for 49 days at one election per millisecond. */
 const TERM_MAX = 0xffffffff;
 
 /**
- * Why a message cannot have been sent by a correct core of this group; null when it can. Numbers
- * that are none would poison comparisons, so they are looked at even behind a strict decoder.
+ * Returns why a message is invalid, or null if it is valid. Numbers are checked here as well as in
+ * the decoder, because a value such as NaN would break comparisons.
  */
 export function impossible(message: Message): string | null {
-  if (!isTerm(message.term)) return `A ${message.kind} of term ${message.term}`;
+  if (!isTerm(message.term)) return `Invalid term ${message.term} in ${message.kind} message`;
   if (message.kind === 'append') return impossibleAppend(message);
-  return hasCounts(message) ? null : `A ${message.kind} with an impossible number`;
+  return hasCounts(message) ? null : `Invalid number in ${message.kind} message`;
 }
 
 function hasCounts(message: Exclude<Message, Append>): boolean {
@@ -41,12 +41,12 @@ function hasCounts(message: Exclude<Message, Append>): boolean {
 function impossibleAppend(message: Append): string | null {
   const { previous } = message;
   if (!isPosition(previous) || !isCount(message.commit) || !isEcho(message)) {
-    return 'An append with an impossible number';
+    return 'Invalid number in append message';
   }
   return impossibleEntries(message);
 }
 
-/** Entries must follow `previous` one by one, in terms that do not decrease up to the leader's. */
+/** Returns an error unless indices are consecutive and terms neither decrease nor exceed `term`. */
 export function impossibleEntries({
   previous,
   entries,
@@ -58,7 +58,7 @@ export function impossibleEntries({
       return `Entry ${entry.index} of term ${entry.term} after ${lastIndex} of term ${lastTerm}`;
     }
     if (entry.kind === 'config' && decodeConfig(entry.data) === null) {
-      return `Entry ${entry.index} holds no configuration`;
+      return `Entry ${entry.index} has a malformed configuration`;
     }
     lastIndex = entry.index;
     lastTerm = entry.term;
@@ -79,7 +79,7 @@ function isEcho(echo: { readonly readSequence: number; readonly sentAtMs: number
   return isCount(echo.readSequence) && Number.isFinite(echo.sentAtMs);
 }
 
-/** A term must fit what is written down of it: adopting a larger one would end the process. */
+/** Whether `value` is a term that fits in the journal. Adopting a larger one would crash. */
 function isTerm(value: number): boolean {
   return isCount(value) && value <= TERM_MAX;
 }

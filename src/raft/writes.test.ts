@@ -14,10 +14,10 @@ type Step =
   | { readonly kind: 'append'; readonly back: number; readonly count: number }
   | { readonly kind: 'take' | 'done' };
 
-/** Says for each entry whether a disk that carries writes out in order has it as it is now. */
+/** A reference model of a disk that completes writes in order. */
 class Twin {
   written = 0;
-  /** What each write under way holds, and what the disk holds. */
+  /** The entries of each pending write, and the entries on disk. */
   readonly queue: Entry[][] = [];
   disk: Entry[] = [];
 
@@ -27,7 +27,7 @@ class Twin {
   }
 }
 
-test('Writes.durable is how far the disk holds the log as it is now', () => {
+test('Writes.durable is the last index up to which the disk matches the current log', () => {
   const step: fc.Arbitrary<Step> = fc.oneof(
     fc.record({
       kind: fc.constant('append' as const),
@@ -79,7 +79,7 @@ function append(
 
 function check(log: Log, writes: Writes, twin: Twin, step: number): void {
   const entries = log.entries(0, log.last);
-  // Equal (index, term) is not equal.
+  // Compare the data too: a rewritten entry can have the same index and term.
   const same = (at: number): boolean => {
     const [onDisk, inLog] = [twin.disk[at], entries[at]];
     return onDisk !== undefined && inLog !== undefined && equalBytes(onDisk.data, inLog.data);

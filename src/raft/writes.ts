@@ -4,12 +4,12 @@ import type { HardState, Index } from './entry.ts';
 import type { Log } from './log.ts';
 
 /**
- * What must become durable, and what has.
+ * Tracks which changes still have to be written and which are durable.
  *
- * Every write taken has a ticket, one more than the one before. Writes become durable in that
- * order, so "the entry is durable" is one comparison with the last ticket done, and an entry that
- * was overwritten by an equal one while its write was under way is no special case: etcd matches
- * completions by (index, term) instead and tells the ABA story in its log_unstable.go.
+ * Each write gets a ticket, a consecutive number, and writes become durable in ticket order. So
+ * durability is a single comparison with the last completed ticket, even for an entry that was
+ * overwritten during its write. etcd matches completions by (index, term) instead, which has the
+ * ABA problem described in its log_unstable.go.
  */
 export class Writes {
   #issued = 0;
@@ -33,7 +33,7 @@ export class Writes {
     return this.#done;
   }
 
-  /** Nothing has changed that is not durable. */
+  /** Whether all changes have been written and are durable. */
   get isSettled(): boolean {
     const isWritten = !this.#hardStateChanged && this.#installed === null;
     return (
@@ -44,7 +44,7 @@ export class Writes {
     );
   }
 
-  /** The ticket that what changes now will get. */
+  /** The ticket of the next write, which will include any change made now. */
   get pending(): number {
     return this.#issued + 1;
   }
@@ -59,12 +59,12 @@ export class Writes {
     return this.#durable;
   }
 
-  /** A machine state from elsewhere is decided on and not yet recorded durably. */
+  /** Whether a snapshot was accepted but its installation is not durable yet. */
   get installing(): boolean {
     return this.#installTicket > this.#done;
   }
 
-  /** The ticket after which entry `index`, as it is now, is durable. */
+  /** Returns the ticket of the write that makes the current entry at `index` durable. */
   ticketOf(index: Index): number {
     if (index <= this.#durable) return 0;
     if (this.#entriesFrom !== null && index >= this.#entriesFrom) return this.pending;
@@ -77,7 +77,7 @@ export class Writes {
     this.#hardStateTicket = this.pending;
   }
 
-  /** Entries from `index` on are new, in place of what was there. */
+  /** Records that the entries from `index` onward were appended or replaced. */
   entriesChanged(index: Index): void {
     this.#entriesFrom = Math.min(this.#entriesFrom ?? index, index);
     this.#durable = Math.min(this.#durable, index - 1);
@@ -97,7 +97,7 @@ export class Writes {
     this.#compacted = mark;
   }
 
-  /** The write that everything since the last call amounts to; null when there is nothing. */
+  /** Returns one write with all changes since the last call, or null if there are none. */
   take(log: Log, hardState: HardState, commit: Index): Write | null {
     const from = this.#entriesFrom;
     const nothing = !this.#hardStateChanged && this.#installed === null && from === null;
@@ -121,9 +121,12 @@ export class Writes {
     return write;
   }
 
-  /** Everything up to `ticket` is durable. */
+  /** Records that all writes up to `ticket` are durable. */
   ioDone(ticket: number): void {
-    assert(ticket <= this.#issued, () => `Ticket ${ticket} was not issued, ${this.#issued} was`);
+    assert(
+      ticket <= this.#issued,
+      () => `Ticket ${ticket} was not issued; the last is ${this.#issued}`,
+    );
     this.#done = Math.max(this.#done, ticket);
     for (;;) {
       const oldest = this.#underWay[0];

@@ -10,7 +10,7 @@ import { Member, emptyImage } from './member.suite.ts';
 import type { Image } from './member.suite.ts';
 import { printEffects } from './print.suite.ts';
 
-/** Which messages; what is left out does not matter. */
+/** Selects messages. An omitted field matches any value. */
 export interface Filter {
   readonly from?: NodeId;
   readonly to?: NodeId;
@@ -35,7 +35,7 @@ export function configOf(voters: readonly NodeId[], learners: readonly NodeId[] 
   return { ...EMPTY_CONFIG, voters, learners, members };
 }
 
-/** Bytes of a short text, as commands of these tests are. */
+/** Encodes a string for use as a command in tests. */
 export function bytesOf(text: string): Uint8Array {
   return new TextEncoder().encode(text);
 }
@@ -51,20 +51,20 @@ export function logOf(terms: readonly Term[]): Entry[] {
 }
 
 /**
- * Several members, the messages between them, and one clock, all moved by hand. Nothing happens
- * unless asked for: messages wait in `wire`, time stands still.
+ * A manually driven test cluster. Messages wait in `wire` until the test delivers them, and time
+ * advances only when the test advances it.
  */
 export class Cluster {
   readonly members: Map<NodeId, Member> = new Map();
   wire: Message[] = [];
   now = 0;
-  /** What cores asked for, a line each, since it was last emptied. */
+  /** The members' effects since this list was last cleared, one per line. */
   trace: string[] = [];
   readonly #cut = new Set<string>();
   readonly #reads = new Map<number, Index | 'failed'>();
   #onEffects: ((member: Member, effects: Effects) => void) | null = null;
 
-  /** `voters` members n1, n2, … that know each other. */
+  /** Creates a cluster of `voters` members named n1, n2, and so on. */
   static of(voters: number, options: Partial<RaftOptions> = {}): Cluster {
     const cluster = new Cluster();
     const ids = Array.from({ length: voters }, (_, at) => `n${at + 1}`);
@@ -86,7 +86,7 @@ export class Cluster {
     return must(this.members.get(id), () => `There is no ${id}`);
   }
 
-  /** The role of a member, for short. */
+  /** Returns the role of a member. */
   role(id: NodeId): string {
     return this.get(id).raft.status().role;
   }
@@ -98,7 +98,7 @@ export class Cluster {
       .sort((left, right) => left.raft.currentTerm - right.raft.currentTerm);
   }
 
-  /** How a read ended; undefined while it has not. */
+  /** Returns the result of a read, or undefined if it is still pending. */
   read(context: number): Index | 'failed' | undefined {
     return this.#reads.get(context);
   }
@@ -115,14 +115,14 @@ export class Cluster {
     member.drain();
   }
 
-  /** Delivers what waits, but not what that causes; returns how many messages. */
+  /** Delivers the pending messages, but not the replies to them. Returns their number. */
   deliver(filter: Filter = {}): number {
     const chosen = this.take(filter);
     for (const message of chosen) if (!this.#isCut(message)) this.step(message);
     return chosen.length;
   }
 
-  /** Takes messages out of the wire. */
+  /** Removes and returns the pending messages that match `filter`. */
   take(filter: Filter = {}): Message[] {
     const chosen = this.wire.filter((message) => matches(message, filter));
     this.wire = this.wire.filter((message) => !matches(message, filter));
@@ -149,7 +149,7 @@ export class Cluster {
     member.drain();
   }
 
-  /** Moves the time to where `id` has something to do, and ticks it alone until it did. */
+  /** Advances the time to the next deadline of `id` and ticks only that member. */
   timeout(id: NodeId): void {
     const member = this.get(id);
     const { role, term } = member.raft.status();
@@ -162,7 +162,7 @@ export class Cluster {
     throw new Error(`${id} stays ${role} of term ${term}`);
   }
 
-  /** Lets time pass; everybody is ticked when it wants to be, messages arrive at once. */
+  /** Advances the time, ticking each member at its deadlines and delivering messages instantly. */
   run(ms: number): void {
     const end = this.now + ms;
     this.stabilize();
@@ -178,7 +178,7 @@ export class Cluster {
     this.now = end;
   }
 
-  /** Makes `id` the leader the usual way; everybody hears of it and of its first commit. */
+  /** Elects `id` and runs until all members know the leader and its first commit. */
   elect(id: NodeId): Member {
     this.timeout(id);
     this.stabilize();
@@ -203,7 +203,7 @@ export class Cluster {
     member.drain();
   }
 
-  /** Nothing passes between the groups. */
+  /** Blocks all messages between the given groups of nodes. */
   partition(...groups: readonly (readonly NodeId[])[]): void {
     for (const left of groups) {
       for (const right of groups) {
@@ -223,7 +223,7 @@ export class Cluster {
     this.#cut.clear();
   }
 
-  /** The process of `id` dies; with it, its connections, if `noticed`. */
+  /** Crashes `id`. With `noticed`, the other members see its connections close. */
   crash(id: NodeId, noticed = false): void {
     this.get(id).crash();
     this.wire = this.wire.filter((message) => message.from !== id && message.to !== id);
@@ -241,7 +241,7 @@ export class Cluster {
     for (const other of this.running()) this.connect(other.id, id);
   }
 
-  /** Both ends learn that packets flow between them. */
+  /** Reports a new connection to both members. */
   connect(left: NodeId, right: NodeId): void {
     if (left === right) return;
     for (const [id, peer] of [[left, right] as const, [right, left] as const]) {
@@ -251,7 +251,7 @@ export class Cluster {
     }
   }
 
-  /** Brings the state of `from` to `to`, as the driver does when the core wants a snapshot. */
+  /** Transfers a snapshot between two members, as the real driver would. */
   snapshot(from: NodeId, to: NodeId): boolean {
     const [sender, receiver] = [this.get(from), this.get(to)];
     sender.wantedSnapshots = sender.wantedSnapshots.filter((request) => request.to !== to);

@@ -9,7 +9,7 @@ import type { Message } from '../message.ts';
 import { Raft } from '../raft.ts';
 import type { RaftOptions } from '../raft.ts';
 
-/** What a disk holds after a crash. */
+/** A member's durable state, which survives a crash. */
 export interface Image {
   hardState: HardState;
   mark: SnapshotMark;
@@ -18,7 +18,7 @@ export interface Image {
   recovering: boolean;
 }
 
-/** A disk nobody has written to. */
+/** Returns the durable state of a new node. */
 export function emptyImage(config: Config = EMPTY_CONFIG): Image {
   return {
     hardState: { term: 0, vote: null },
@@ -29,16 +29,16 @@ export function emptyImage(config: Config = EMPTY_CONFIG): Image {
   };
 }
 
-/** Where a member tells what its core asks for. */
+/** The callbacks through which a member reports its effects. */
 export interface MemberPort {
   send(message: Message): void;
-  /** Everything the core asked for at once, before any of it is done. */
+  /** Called with each batch of effects before they are performed. */
   onEffects(member: Member, effects: Effects): void;
 }
 
 /**
- * A core with a disk and a machine: a driver reduced to what the protocol promises about drivers.
- * Writes wait until `finishWrites`; a crash loses those that were not finished.
+ * A Raft core with a minimal driver, a simulated disk and a state machine. Writes stay pending
+ * until `finishWrites`; a crash loses the pending ones.
  */
 export class Member {
   readonly id: NodeId;
@@ -46,7 +46,7 @@ export class Member {
   readonly options: RaftOptions;
   image: Image;
   raft: Raft;
-  /** Entries applied, by index; the machine of these tests is the list of its commands. */
+  /** The test state machine, which is simply the list of applied entries. */
   machine: Entry[] = [];
   writes: Write[] = [];
   held: Deferred[] = [];
@@ -56,7 +56,7 @@ export class Member {
   wantedSnapshots: SnapshotRequest[] = [];
   #lives = 0;
   #done = 0;
-  /** A snapshot's state; replaces the machine's when the log's new beginning is durable. */
+  /** A received snapshot. It replaces `machine` once its installation is durable. */
   #incoming: Entry[] = [];
 
   constructor(options: RaftOptions, image: Image, port: MemberPort, now: number) {
@@ -72,7 +72,7 @@ export class Member {
     return this.machine.length;
   }
 
-  /** Carries out what the core asks for, until it asks for nothing. */
+  /** Performs the core's effects until there are none left. */
   drain(): void {
     for (;;) {
       const effects = this.raft.takeEffects();
@@ -96,7 +96,7 @@ export class Member {
     for (const deferred of held) this.#sendAfter(deferred);
   }
 
-  /** The process dies; writes under way are lost, but for the oldest `survive`. */
+  /** Simulates a crash. Pending writes are lost, except the oldest `survive` of them. */
   crash(survive = 0): void {
     for (const write of this.writes.slice(0, survive)) this.#persist(write);
     this.writes = [];
@@ -105,7 +105,7 @@ export class Member {
     this.running = false;
   }
 
-  /** The process starts again; the machine may have forgotten what was applied after `applied`. */
+  /** Restarts the member, with its state machine rolled back to index `applied`. */
   restart(now: number, applied: Index = this.applied): void {
     const { image } = this;
     this.machine.length = Math.min(this.applied, Math.max(applied, image.mark.index));
@@ -113,7 +113,7 @@ export class Member {
     this.raft = this.#boot(now);
   }
 
-  /** Takes over the machine's state of another member, as a snapshot would bring it. */
+  /** Receives a snapshot of another member's state machine. */
   receiveSnapshot(from: Member): boolean {
     const index = from.applied;
     const term = must(from.raft.term(index), () => `${from.id} does not know the term of ${index}`);

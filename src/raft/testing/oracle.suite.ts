@@ -5,21 +5,21 @@ import type { Entry, Index, Term } from '../entry.ts';
 import type { Message } from '../message.ts';
 import type { Member } from './member.suite.ts';
 
-/** More than any log of a run has entries; makes (term, index) one number. */
+/** Exceeds any index in a run. Used to combine a term and an index into one map key. */
 const INDEX_MAX = 1_000_000;
 
-/** Watches a group and fails when a promise of Raft (figure 3 of the paper) is broken. */
+/** Observes a group and throws if a Raft safety property (figure 3 of the paper) is violated. */
 export class Oracle {
   readonly #leaders = new Map<Term, NodeId>();
-  /** What each position holds, and the term before it: one truth for all logs. */
+  /** The data and preceding term of each (term, index). They must be equal in all logs. */
   readonly #entries = new Map<number, { readonly data: Uint8Array; readonly before: Term }>();
-  /** What was applied anywhere, by index. */
+  /** The entries applied on any member, by index. */
   readonly #applied: Entry[] = [];
   readonly #floors = new Map<number, { readonly asked: NodeId; readonly index: Index }>();
   readonly #durable = new Map<NodeId, { term: Term; vote: NodeId | null }>();
   #committed: { index: Index; term: Term } = { index: 0, term: 0 };
   #steps = 0;
-  /** How much happened, so that a test can tell that it tested something. */
+  /** Event counts, so that tests can check that a run exercised the protocol. */
   readonly counts = { elections: 0, commits: 0, reads: 0, losses: 0, installs: 0, configs: 0 };
 
   onEffects(member: Member, effects: Effects): void {
@@ -48,19 +48,19 @@ export class Oracle {
     this.#floors.set(context, { asked, index: this.#committed.index });
   }
 
-  /** Reads nobody answered, or said that it would not. */
+  /** Number of reads that have been neither confirmed nor failed. */
   get unanswered(): number {
     return this.#floors.size;
   }
 
-  /** A leader would serve a read at its commit index. */
+  /** Checks that a leader with a lease would not serve a stale read. */
   onLease(member: Member): void {
     const { commit } = member.raft;
     const { index } = this.#committed;
     check(commit >= index, () => `${member.id} has a lease at ${commit}, ${index} is committed`);
   }
 
-  /** Promises must be on the sender's disk (Persistence ordering). */
+  /** Checks that the votes and entries that a message confirms are durable on the sender. */
   onSend(message: Message, sender: Member): void {
     const { hardState, mark, entries } = sender.image;
     const promises = ['vote', 'vote-reply', 'append-reply'].includes(message.kind);
@@ -86,7 +86,7 @@ export class Oracle {
     }
   }
 
-  /** Reads of a process die with it. */
+  /** Records a crash, which discards the member's pending reads. */
   onCrash(member: Member): void {
     const before = this.#durable.get(member.id);
     const { term, vote } = member.image.hardState;
@@ -126,7 +126,7 @@ export class Oracle {
     check(other === member.id, () => `Election Safety: ${other}, ${member.id} lead term ${term}`);
     this.#leaders.set(term, member.id);
     this.counts.elections++;
-    // A leader of an old term may hear of its election late; it need not know what came after.
+    // A leader may win an old term through delayed votes. It need not have later commits.
     const { index, term: committedTerm } = this.#committed;
     if (committedTerm > term) return;
     const held = member.raft.term(index);

@@ -6,7 +6,7 @@ import type { Member } from './member.suite.ts';
 
 const decoder = new TextDecoder();
 
-/** One line per thing a core asks for. */
+/** Formats effects, one per line. */
 export function printEffects(member: Member, effects: Effects): string[] {
   const lines: string[] = [];
   const { leadership, write, apply } = effects;
@@ -36,7 +36,7 @@ export function printEffects(member: Member, effects: Effects): string[] {
   return lines.map((line) => `${member.id} ${line}`);
 }
 
-/** A message in a line. */
+/** Formats a message as one line. */
 export function printMessage(message: Message): string {
   const head = `-> ${message.to} ${message.kind} t${message.term}`;
   switch (message.kind) {
@@ -77,7 +77,7 @@ export function printMessage(message: Message): string {
   }
 }
 
-/** Who takes part. */
+/** Formats the voters and learners of a configuration. */
 export function printConfig(config: Config): string {
   const parts = [`voters ${config.voters.join(',') || '-'}`];
   if (config.votersOutgoing.length > 0) parts.push(`outgoing ${config.votersOutgoing.join(',')}`);
@@ -91,7 +91,7 @@ export function printPosition({ index, term }: Position): string {
   return `${term}.${index}`;
 }
 
-/** Entries with their content, runs of many shortened. */
+/** Formats entries with their data, abbreviating long lists. */
 export function printEntries(entries: readonly Entry[]): string {
   if (entries.length === 0) return '';
   const shown = entries.slice(0, 6).map(printEntry).join(' ');

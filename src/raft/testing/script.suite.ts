@@ -1,7 +1,7 @@
 import { Cluster } from './cluster.suite.ts';
 import { COMMANDS } from './commands/index.suite.ts';
 
-/** A command of a script, taken apart: `deliver n1 kind=vote`. */
+/** A parsed script command, such as `deliver n1 kind=vote`. */
 export class Words {
   readonly command: string;
   readonly plain: readonly string[];
@@ -18,25 +18,25 @@ export class Words {
     );
   }
 
-  /** The plain word at a place, which must be there. */
+  /** Returns the required positional argument at index `at`. */
   word(at: number): string {
     const word = this.plain[at];
     if (word === undefined) throw new Error(`${this.command} needs ${at + 1} words`);
     return word;
   }
 
-  /** The plain word at a place, as a number. */
+  /** Returns the positional argument at index `at` as a number. */
   number(at: number): number {
     return Number(this.word(at));
   }
 }
 
-/** What a command does; the lines it returns follow those the cores caused. */
+/** Runs a script command. The returned lines are printed after the members' effects. */
 export type Command = (cluster: Cluster, words: Words) => readonly string[];
 
 /**
- * Runs a script and returns it with the output that was seen: comments and commands, `----`,
- * output, an empty line, and so on. Equal to the script when all is as it should be.
+ * Runs a script and returns its text with the actual output after each `----` line. The test passes
+ * if the result equals the script.
  */
 export function runScript(script: string): string {
   const cluster = new Cluster();

@@ -8,14 +8,14 @@ import { bytesOf, configOf, memberOf } from './cluster.suite.ts';
 import { Member, emptyImage } from './member.suite.ts';
 import { Oracle } from './oracle.suite.ts';
 
-/** What may happen in a run. */
+/** The cluster size, features and faults of a randomized run. */
 export interface Weather {
   readonly voters: number;
   /** Nodes outside the group at first. */
   readonly spares: number;
-  /** Messages outlive the connections they were sent on; nobody hears of connections. */
+  /** Connection events are not reported, and messages can arrive after a reconnect. */
   readonly raw: boolean;
-  /** Disks lose what they said was durable, and say so when they start again. */
+  /** Disks may lose durable entries. The loss is detected at restart. */
   readonly lossy: boolean;
   readonly leases: boolean;
 }
@@ -46,7 +46,7 @@ const ELECTION_TIMEOUT_MS = 40;
 const HEARTBEAT_MS = 8;
 const WIRE_MAX = 60;
 
-/** A group under a schedule that one seed decides; the oracle watches every step. */
+/** A group driven by seeded random actions. The oracle checks every step. */
 export class World {
   readonly members: Member[] = [];
   readonly oracle: Oracle = new Oracle();
@@ -103,7 +103,7 @@ export class World {
   deliver(): void {
     if (this.#wire.length === 0) return this.pass();
     for (let count = this.#below(5); count >= 0; count--) {
-      // Mostly in order, as connections are; the rest as the protocol allows.
+      // Deliver mostly in order, like TCP, but sometimes reorder, which Raft must tolerate.
       const at = this.#below(4) > 0 ? 0 : this.#below(this.#wire.length);
       const [message] = this.#wire.splice(at, 1);
       if (message !== undefined) this.#arrive(message);
@@ -119,7 +119,7 @@ export class World {
     if (this.#wire.length > 0) this.#wire.splice(this.#below(this.#wire.length), 1);
   }
 
-  /** Time passes; sometimes much of it for one node alone. */
+  /** Advances the time, occasionally by a large step. */
   pass(): void {
     this.#now += this.#below(50) === 0 ? this.#below(2 * ELECTION_TIMEOUT_MS) : this.#below(9);
     for (const member of this.members) {
@@ -188,7 +188,7 @@ export class World {
     if (this.#below(2) === 0) this.#cut.add(`${to}>${from}`);
   }
 
-  /** A node, more often a leader, is cut off from everybody. */
+  /** Partitions one node, usually the leader, from all others. */
   isolate(): void {
     const { id } = (this.#below(3) > 0 ? this.#leader() : undefined) ?? this.#someone();
     for (const other of this.members) {
@@ -223,7 +223,7 @@ export class World {
     member.drain();
   }
 
-  /** A leader's wish for a snapshot is fulfilled, or its stream breaks. */
+  /** Completes or fails a snapshot transfer that a leader requested. */
   snapshot(): void {
     const sender = this.members.find((member) => member.wantedSnapshots.length > 0);
     const request = sender?.wantedSnapshots.shift();
@@ -253,7 +253,7 @@ export class World {
     this.#connect(left, right);
   }
 
-  /** The weather clears: everybody is there and nothing is lost any more. */
+  /** Ends all faults and runs the whole group for `ms`. */
   settle(ms: number): void {
     this.#calm = true;
     this.mend();
@@ -295,7 +295,7 @@ export class World {
     return { kind, id };
   }
 
-  /** The disk loses the end of what it called durable, and tells so. */
+  /** Drops a member's last durable entries and marks it as recovering. */
   #loseDisk(member: Member): void {
     const { image } = member;
     const lost = this.#below(image.entries.length + 1);
@@ -319,7 +319,7 @@ export class World {
 
   #send(message: Message): void {
     this.oracle.onSend(message, this.#member(message.from));
-    // What does not fit is lost, the oldest first: that keeps runs from drowning in heartbeats.
+    // Drop the oldest message when the queue is full, so that heartbeats do not pile up.
     if (this.#wire.length >= WIRE_MAX && !this.#calm) this.#wire.shift();
     this.#wire.push(message);
   }

@@ -2,7 +2,7 @@ import { configOf } from '../cluster.suite.ts';
 import { emptyImage } from '../member.suite.ts';
 import type { Command } from '../script.suite.ts';
 
-/** `add-nodes 3 [leases=true] [learners=1] [outside=1]`: n1 … that know each other, and others. */
+/** `add-nodes 3 [leases=true] [learners=1] [outside=1]`: adds voters, learners and non-members. */
 export const addNodes: Command = (cluster, words) => {
   const learners = Number(words.named.get('learners') ?? 0);
   const outside = Number(words.named.get('outside') ?? 0);

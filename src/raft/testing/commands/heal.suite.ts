@@ -1,6 +1,6 @@
 import type { Command } from '../script.suite.ts';
 
-/** `heal`: everything passes again. */
+/** `heal`: removes all network partitions. */
 export const heal: Command = (cluster) => {
   cluster.heal();
   return [];

@@ -26,7 +26,7 @@ import { tick } from './tick.suite.ts';
 import { timeout } from './timeout.suite.ts';
 import { transfer } from './transfer.suite.ts';
 
-/** Everything a script can say. */
+/** All script commands, by name. */
 export const COMMANDS: Readonly<Record<string, Command>> = {
   'add-node': addNode,
   'add-nodes': addNodes,

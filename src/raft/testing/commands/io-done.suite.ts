@@ -1,6 +1,6 @@
 import type { Command } from '../script.suite.ts';
 
-/** `io-done n1 [count]`: the oldest writes of n1 become durable; tells what that let go. */
+/** `io-done n1 [count]`: completes the oldest writes of n1 and prints the released messages. */
 export const ioDone: Command = (cluster, words) => {
   const member = cluster.get(words.word(0));
   const before = cluster.wire.length;

@@ -1,6 +1,6 @@
 import type { Command } from '../script.suite.ts';
 
-/** `lease [n1 …]`: who may serve reads without asking. */
+/** `lease [n1 …]`: prints whether each node holds a valid lease. */
 export const lease: Command = (cluster, words) => {
   const ids = words.plain.length > 0 ? words.plain : [...cluster.members.keys()];
   return ids.map((id) => {

@@ -1,6 +1,6 @@
 import type { Command } from '../script.suite.ts';
 
-/** `pass 1000`: time moves on, and nobody is ticked. */
+/** `pass 1000`: advances the time without ticking any node. */
 export const pass: Command = (cluster, words) => {
   cluster.now += words.number(0);
   return [];

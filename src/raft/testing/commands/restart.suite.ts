@@ -1,8 +1,8 @@
 import type { Command } from '../script.suite.ts';
 
 /**
- * `restart n1 [lose=2] [forget=2] [unnoticed]`: comes back, maybe without the last entries of its
- * disk, which it admits (`lose`) or does not know (`forget`); the others may miss that it was away.
+ * `restart n1 [lose=2] [forget=2] [unnoticed]`: restarts a node. `lose` drops its last entries and
+ * reports the loss; `forget` drops them silently. With `unnoticed`, peers miss the restart.
  */
 export const restart: Command = (cluster, words) => {
   const member = cluster.get(words.word(0));

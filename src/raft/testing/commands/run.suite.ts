@@ -1,6 +1,6 @@
 import type { Command } from '../script.suite.ts';
 
-/** `run 1000`: time passes for everybody, messages arrive at once; tells only who leads then. */
+/** `run 1000`: runs all nodes for 1000 ms with instant delivery, then prints the leader. */
 export const run: Command = (cluster, words) => {
   cluster.run(words.number(0));
   cluster.trace = [];
