@@ -6,28 +6,28 @@ import type { Meta } from './meta.ts';
 import type { GroupSummary } from './record.ts';
 import type { Recovered } from './recover.ts';
 
-/** A group as it comes back from the journal. */
+/** A group's state as recovered from the journal. */
 export interface RecoveredGroup {
   readonly hardState: HardState;
-  /** Where the log starts; null when at entry 1. */
+  /** The snapshot mark after which the log starts; null if it starts at entry 1. */
   readonly mark: SnapshotMark | null;
   /** All entries after the mark, without gaps. */
   readonly entries: Entry[];
-  /** Known committed; never beyond the last entry. */
+  /** The highest index known to be committed; never beyond the last entry. */
   readonly commit: Index;
   /** Why acknowledged entries may be missing (protocol.md 2.7), or null. */
   readonly recovering: string | null;
 }
 
-/** Every group, and what has to be written down so that the next start sees the same. */
+/** The recovered groups, and the repairs to write so that the next start gets the same result. */
 export interface Conclusion {
   readonly groups: Map<GroupId, RecoveredGroup>;
   readonly repairs: readonly Change[];
 }
 
 /**
- * Draws the groups together from the frames and meta, and decides which of them are recovering.
- * Repairs are also entered in the ledger by whoever writes them.
+ * Builds each group's state from the replayed frames and the meta file, and decides which groups
+ * must enter recovering mode. The caller writes the repairs and applies them to the ledger.
  */
 export function conclude(recovered: Recovered, meta: Meta): Conclusion {
   const { replay } = recovered;
@@ -46,7 +46,7 @@ export function conclude(recovered: Recovered, meta: Meta): Conclusion {
   }
   for (const [group, hardState] of metaStates) {
     if (groups.has(group) || replay.forgotten.has(group)) continue;
-    const reason = `nothing of it is left in the journal, and meta knows its term`;
+    const reason = `the group is in the meta file but missing from the journal`;
     groups.set(group, { hardState, mark: null, entries: [], commit: 0, recovering: reason });
     repairs.push({ kind: 'hard-state', group, hardState }, { kind: 'recovering', group, reason });
   }
@@ -70,7 +70,7 @@ function concludeGroup(
   const { entries, missing } = log?.after(start) ?? { entries: [], missing: null };
   const repairs: Change[] = [];
   if (missing !== null) {
-    // A truncation: what is behind the hole must not come back once the hole is filled.
+    // Truncate at the gap, so that the entries after it do not reappear once it is filled.
     const last = missing - 1;
     repairs.push({ kind: 'entries', group, first: missing, last, bytes: 0, commit: 0 });
   }
@@ -82,13 +82,15 @@ function concludeGroup(
     recovered.replay.damaged.get(group) ??
     (missing === null ? null : `entry ${missing} is missing or damaged`) ??
     vote.reason ??
-    (summary.commit > last ? `entry ${summary.commit} was committed, ${last} is the last` : null);
+    (summary.commit > last
+      ? `entry ${summary.commit} was committed, but the log ends at ${last}`
+      : null);
   if (!sameState(vote.hardState, summary.hardState)) {
     repairs.push({ kind: 'hard-state', group, hardState: vote.hardState });
   }
   if (reason !== summary.recovering) repairs.push({ kind: 'recovering', group, reason });
-  // Where frames are missing, what is there may have been replaced by what is not: then the leader
-  // says what is committed.
+  // Lost frames may have overwritten the surviving entries. In that case, discard the stored commit
+  // index and wait for the leader's.
   const commit = reason === null ? Math.min(Math.max(summary.commit, start), last) : start;
   return {
     group: { hardState: vote.hardState, mark, entries, commit, recovering: reason },
@@ -97,9 +99,9 @@ function concludeGroup(
 }
 
 /**
- * The term and vote, and why they show that frames were lost. Meta is written after the frame, so a
- * newer state there means that the frame is gone. Where the vote in the newest term is unknown the
- * node takes it as given to itself: then it votes for nobody else in that term.
+ * Returns the group's term and vote, and a reason if they show that frames were lost. The meta file
+ * is written after the frame, so a newer state there means that the frame is lost. If the latest
+ * vote is unknown, the node assumes that it voted for itself, so that it cannot vote twice.
  */
 function concludeVote(
   recovered: Recovered,
@@ -113,7 +115,7 @@ function concludeVote(
   let reason: string | null = null;
   if (inMeta !== null && isNewer(inMeta, found)) {
     hardState = inMeta;
-    reason = `meta knows term ${inMeta.term}, the journal only ${found.term}`;
+    reason = `the meta file has term ${inMeta.term}, but the journal only ${found.term}`;
   } else if (recovered.replay.voteLost.has(summary.group)) {
     const votedSame = inMeta !== null && inMeta.term === found.term;
     hardState = votedSame ? inMeta : { term: found.term, vote: self };
@@ -125,7 +127,7 @@ function concludeVote(
   const term = Math.max(newest, summary.mark?.term ?? 0);
   if (term > hardState.term) {
     hardState = { term, vote: self };
-    reason ??= `entries of term ${term} are there, the record of that term is not`;
+    reason ??= `entries of term ${term} exist, but the record of that term is missing`;
   }
   return { hardState, reason };
 }

@@ -9,22 +9,21 @@ import { decodeEntries } from './record.ts';
 import { isWhole, scanSegment } from './scan.ts';
 import { decodeSegmentHeader, segmentName } from './segment.ts';
 
-/** Segments together may have this many times the bytes that are needed. */
+/** Maximum ratio of the total size of segments to the size of the entries still needed. */
 const PINNED_MAX = 4;
 
-/** Whether slow groups pin so many segments that their entries should move. */
+/** Whether old entries keep so many segments from being deleted that they should be copied. */
 export function pinsTooMuch(ledger: Ledger, segmentBytes: number): boolean {
   const ideal = ledger.liveBytes + segmentBytes;
   return ledger.bytes > PINNED_MAX * ideal;
 }
 
 /**
- * Repeats the oldest segment's live entries at the end of the journal, so that the segment can go.
- * Returns false when something in it cannot be read any more: then it stays where it is, and the
- * next start judges it.
+ * Copies the oldest segment's live entries to the end of the journal, so that the segment can be
+ * deleted. Returns false if the segment is damaged; it is then left for recovery at the next start.
  *
- * What is repeated must be what counts: `changes` are on their way before it and may have replaced
- * some. Replay takes a repeated entry where it knows none, so one too many would come back to life.
+ * Entries that the pending `changes` replace are not copied. Replay uses a copied entry wherever
+ * the log has none, so copying a replaced entry could bring it back.
  */
 export function copyForward(
   place: { readonly disk: Disk; readonly directory: string; readonly segment: number },
@@ -55,8 +54,8 @@ export function copyForward(
 }
 
 /**
- * By group and index, the newest version of each entry in the frames of a segment up to `end`; null
- * when one of them is damaged or missing. What is behind them, a crash may have torn.
+ * Returns the newest version of each entry, by group and index, in a segment's frames up to `end`.
+ * Returns null if one of these frames is damaged or missing. Later frames may be torn by a crash.
  */
 function readEntries(
   bytes: Uint8Array,
@@ -81,7 +80,7 @@ function readEntries(
   return lastSeq === end ? logs : null;
 }
 
-/** By group, the index from which writes on their way replace the log. */
+/** Returns, for each group, the first log index that the pending changes overwrite. */
 function replacedFrom(changes: readonly Change[]): Map<GroupId, Index> {
   const limits = new Map<GroupId, Index>();
   for (const change of changes) {

@@ -18,7 +18,7 @@ function optionsOn(disk: MemoryDisk): DirectoryOptions {
   return { disk, path: '/data', node: 'a', cluster: null, random, createdBy: '1.2.3' };
 }
 
-test('DataDirectory.open() makes a directory that explains itself, and finds it again', () => {
+test('DataDirectory.open() creates a directory with an identity file and reopens it', () => {
   const disk = new MemoryDisk();
   const made = DataDirectory.open(optionsOn(disk));
   assert.equal(made.created, true);
@@ -32,7 +32,7 @@ test('DataDirectory.open() makes a directory that explains itself, and finds it 
   assert(disk.exists('/data/databases/12'));
 });
 
-test('the directory of a node that left is that of a new one, wherever a crash interrupts', () => {
+test('the directory of a removed node is reset, even if a crash interrupts the reset', () => {
   for (let faultAt = 1; ; faultAt++) {
     const disk = new MemoryDisk();
     const { incarnation } = DataDirectory.open(optionsOn(disk));
@@ -88,7 +88,7 @@ test('a directory is durable before it is used, also one that a killed process l
   assert(synced.has('/srv/data/databases'));
 });
 
-test('a directory above the data directory that may not be synced is no hindrance', () => {
+test('open() tolerates a parent directory that it is not allowed to sync', () => {
   for (const code of ['EACCES', 'EINVAL', 'EIO']) {
     const disk = new MemoryDisk();
     const sync = disk.syncDirectory.bind(disk);
@@ -125,7 +125,7 @@ test('DataDirectory.open() refuses another node, another format and a missing fi
   assert.throws(() => DataDirectory.open(other), { code: 'configuration', message: /node a$/ });
   for (const [formatVersion, message] of [
     [3, /made by quorlite 9\.0\.0 with format 3/],
-    [1, /made by quorlite 0\.1.*To take the data along: sqlite3 /],
+    [1, /made by quorlite 0\.1.*To migrate the data: sqlite3 /],
   ] as const) {
     disk.replace(file, encodeText(JSON.stringify({ formatVersion, createdBy: '9.0.0' })));
     const expected = { code: 'wrong-version', message };
@@ -137,7 +137,7 @@ test('DataDirectory.open() refuses another node, another format and a missing fi
   assert.throws(() => DataDirectory.open(optionsOn(disk)), { code: 'configuration' });
 });
 
-test('DirectoryLock.acquire() keeps others out, names its holder, ends with the process', () => {
+test('DirectoryLock.acquire() is exclusive, names the holder, and is released on exit', () => {
   const directory = fs.mkdtempSync(`${os.tmpdir()}/quorlite-lock-`);
   try {
     const path = `${directory}/lock`;
@@ -154,14 +154,14 @@ test('DirectoryLock.acquire() keeps others out, names its holder, ends with the 
     const child = spawnSync(process.execPath, ['--input-type=module', '-e', script]);
     assert.equal(child.signal, 'SIGKILL');
     DirectoryLock.acquire(path).close();
-    const barred = { code: 'disk', message: /^Cannot lock .*May this user write there\?/ };
+    const barred = { code: 'disk', message: /^Cannot lock .*Check write permissions/ };
     assert.throws(() => DirectoryLock.acquire(`${directory}/no/lock`), barred);
   } finally {
     fs.rmSync(directory, { recursive: true });
   }
 });
 
-test('DirectoryLock.acquire() takes a lock that a crash has torn, and no other file', () => {
+test('DirectoryLock.acquire() repairs a torn lock file but not an unrelated file', () => {
   const directory = fs.mkdtempSync(`${os.tmpdir()}/quorlite-lock-`);
   try {
     const path = `${directory}/lock`;

@@ -5,44 +5,44 @@ import { hexadecimal, type Random } from '../base/prng.ts';
 import type { Disk } from './disk.ts';
 import { parentOf, replaceFile } from './replace-file.ts';
 
-/** Layout of a data directory; raised when an older quorlite must not touch a newer one. */
+/** Version of the data directory layout. Increase it when older releases must not open it. */
 export const DIRECTORY_VERSION = 2;
 
 const INCARNATION_DIGITS = 16;
 const NODE_ID_LENGTH_MAX = 255;
 
-/** What `quorlite.json` says. */
+/** The contents of `quorlite.json`. */
 interface Identification {
   readonly formatVersion: number;
   readonly clusterId: ClusterId | null;
   readonly nodeId: NodeId;
   readonly incarnation: Incarnation;
-  /** The quorlite that made the directory, for people. */
+  /** The quorlite version that created the directory; informational only. */
   readonly createdBy: string;
-  /** The node was removed from its cluster: nothing here counts any more. */
+  /** The node was removed from its cluster. The next start deletes its data. */
   readonly hasLeft: boolean;
-  /** Members of the cluster that the node left, while it is in no other one. */
+  /** Member addresses of the cluster that the node left. Cleared when it joins a cluster. */
   readonly rejoin: readonly Address[];
 }
 
-/** How a data directory is opened. */
+/** Options for opening a data directory. */
 export interface DirectoryOptions {
   readonly disk: Disk;
-  /** Made when it is not there; absolute, or relative to the working directory. */
+  /** An absolute or relative path. The directory is created if it does not exist. */
   readonly path: string;
   readonly node: NodeId;
-  /** The cluster the node is meant for; null when any will do. */
+  /** The cluster that the directory must belong to; null accepts any cluster. */
   readonly cluster: ClusterId | null;
-  /** Makes the incarnation of a new directory. */
+  /** Generates the incarnation id of a new directory. */
   readonly random: Random;
   /** Version of this quorlite. */
   readonly createdBy: string;
 }
 
-/** The data directory of a node: who it belongs to and where things are. */
+/** A node's data directory: its node and cluster identity, and the paths of its files. */
 export class DataDirectory {
   readonly path: string;
-  /** True when this open made it. */
+  /** True if `open` created or reinitialized the directory. */
   readonly created: boolean;
   readonly #disk: Disk;
   #identification: Identification;
@@ -61,17 +61,19 @@ export class DataDirectory {
   }
 
   /**
-   * Opens the directory, or makes one with a new incarnation when there is none. Take the lock
-   * first.
+   * Opens the directory, or creates it with a new incarnation id. The caller must hold the lock.
    *
-   * @throws {QuorliteError} `wrong-version` when a newer quorlite made it, `configuration` when it
-   *   belongs to another node or is no data directory, `wrong-cluster`, `disk`, `disk-full`
+   * @throws {QuorliteError} `wrong-version` if its format is unsupported, `configuration` if it
+   * belongs to another node or is not a data directory, `wrong-cluster`, `disk`, `disk-full`
    */
   static open(options: DirectoryOptions): DataDirectory {
     const { disk, node, cluster } = options;
     const path = options.path.replace(/\/+$/, '') || '/';
     if (node === '' || node.length > NODE_ID_LENGTH_MAX) {
-      throw new QuorliteError('configuration', `Cannot use node id "${node}": 1 to 255 characters`);
+      throw new QuorliteError(
+        'configuration',
+        `Cannot use node id "${node}": it must have 1 to 255 characters`,
+      );
     }
     disk.makeDirectory(path);
     const file = `${path}/quorlite.json`;
@@ -98,7 +100,7 @@ export class DataDirectory {
       disk.makeDirectory(`${path}/${name}`);
     }
     disk.syncDirectory(path);
-    // Made by a process that was killed before it could say so.
+    // A previous process may have been killed after creating a subdirectory but before syncing.
     disk.syncDirectory(`${path}/databases`);
     return directory;
   }
@@ -108,7 +110,7 @@ export class DataDirectory {
     return this.#identification.clusterId;
   }
 
-  /** Where the cluster is that the node left before it became a new one. */
+  /** Member addresses of the cluster that this node left before its directory was reset. */
   get rejoin(): readonly Address[] {
     return this.#identification.rejoin;
   }
@@ -133,21 +135,22 @@ export class DataDirectory {
     return `${this.path}/snapshots`;
   }
 
-  /** The directory of a group's database; made when it is not there. */
+  /** Returns the directory of a group's database, creating it if necessary. */
   databasePath(group: GroupId): string {
     const directory = `${this.path}/databases/${group}`;
     if (!this.#disk.exists(directory)) {
       this.#disk.makeDirectory(directory);
-      // Entries are dropped from the journal for what is in here.
+      // The directory must be durable before the journal drops entries applied to this database.
       this.#disk.syncDirectory(`${this.path}/databases`);
     }
     return directory;
   }
 
   /**
-   * The same, to open the database. An empty file in the directory names its group and its node.
+   * Like `databasePath`, but also creates or checks an empty marker file whose name identifies the
+   * group and node that own the directory. Call it before opening the database.
    *
-   * @throws {QuorliteError} `configuration` when the directory was copied here from elsewhere
+   * @throws {QuorliteError} `configuration` if the directory belongs to another group or node
    */
   claimDatabase(group: GroupId): string {
     const directory = this.databasePath(group);
@@ -162,12 +165,12 @@ export class DataDirectory {
     );
   }
 
-  /** Numbers of the groups that have a directory. */
+  /** The ids of the groups that have a database directory. */
   get groups(): readonly GroupId[] {
     return this.#disk.list(`${this.path}/databases`).map(Number).filter(Number.isSafeInteger);
   }
 
-  /** Removes the database of a group that the journal does not know any more. */
+  /** Deletes the database directory of a group that was removed from the journal. */
   removeDatabase(group: GroupId): void {
     const directory = `${this.path}/databases/${group}`;
     if (!this.#disk.exists(directory)) return;
@@ -176,9 +179,9 @@ export class DataDirectory {
   }
 
   /**
-   * Writes down which cluster the node belongs to, durably; nothing when it is known already.
+   * Durably records the node's cluster. Does nothing if it is already recorded.
    *
-   * @throws {QuorliteError} `wrong-cluster` when it belongs to another one
+   * @throws {QuorliteError} `wrong-cluster` if the node belongs to another cluster
    */
   setCluster(cluster: ClusterId): void {
     if (this.cluster === cluster) return;
@@ -192,15 +195,15 @@ export class DataDirectory {
   }
 
   /**
-   * The node is in no cluster any more: the next start begins with nothing, and knows where the
-   * others are.
+   * Records that the node has left its cluster. The next start deletes its data but keeps the
+   * addresses of the other members, for rejoining.
    */
   leaveCluster(others: readonly Address[]): void {
     const identification = { ...this.#identification, hasLeft: true, rejoin: others };
     writeIdentification(this.#disk, this.path, identification);
   }
 
-  /** The same for a node whose cluster is lost: its members refuse the node from now on. */
+  /** Replaces the recorded cluster id. Members of the previous cluster then reject this node. */
   changeCluster(cluster: ClusterId): void {
     const identification = { ...this.#identification, clusterId: cluster, rejoin: [] };
     writeIdentification(this.#disk, this.path, identification);
@@ -208,7 +211,7 @@ export class DataDirectory {
   }
 }
 
-/** Removes what belongs to a cluster; `quorlite.json` stays, for when this is interrupted. */
+/** Deletes all cluster data. Keeps `quorlite.json`, so that an interrupted deletion is repeated. */
 function clear(disk: Disk, path: string): void {
   const remove = (name: string): void => {
     if (disk.exists(`${path}/${name}`)) disk.remove(`${path}/${name}`);
@@ -222,7 +225,7 @@ function clear(disk: Disk, path: string): void {
     remove(directory);
   }
   remove('meta');
-  // Before the node is another one: nothing of this may come back.
+  // Make the deletions durable before the node gets a new identity.
   disk.syncDirectory(path);
 }
 
@@ -256,21 +259,21 @@ function createIdentification(
   return identification;
 }
 
-/** The directory itself, and those above it, may be as new as what goes into it. */
+/** Syncs the ancestors of `path`, because they may have just been created too. */
 function syncAbove(disk: Disk, path: string): void {
   for (let below = path, above = parentOf(path); above !== below; above = parentOf(above)) {
     try {
       disk.syncDirectory(above);
     } catch (error) {
       if (isBroken(error)) throw error;
-      // Not ours to read, or not to be synced: so it was there before.
+      // We cannot read or sync this directory, so we did not create it and it needs no sync.
       return;
     }
     below = above;
   }
 }
 
-/** A disk that fails, and not a directory that may not be synced. */
+/** Whether a sync failed with an I/O error, as opposed to being forbidden or unsupported. */
 function isBroken(error: unknown): boolean {
   const cause = error instanceof Error ? error.cause : null;
   return !(cause instanceof Error && 'code' in cause && cause.code !== 'EIO');
@@ -302,7 +305,7 @@ function readIdentification(disk: Disk, file: string): Identification {
     throw new QuorliteError(
       'wrong-version',
       `Cannot open ${file}: it was made by quorlite 0.1, and this one keeps databases in another ` +
-        "format. To take the data along: sqlite3 databases/main/main.db 'DROP TABLE " +
+        "format. To migrate the data: sqlite3 databases/main/main.db 'DROP TABLE " +
         "__quorlite_state' .dump > dump.sql (in a copy of this directory), start with an empty " +
         'data directory, then quorlite shell --file dump.sql',
     );

@@ -25,9 +25,9 @@ import {
 import type { MovedFrame } from './recover.ts';
 
 /**
- * Frames of a raft write, in the order that every prefix of them is a state that may be found. So a
- * frame tells no commit of what only later frames bring: a crash may leave it alone with entries
- * that were never committed, and that these were to replace.
+ * Encodes a Raft write as frames, ordered so that any prefix that survives a crash is a valid
+ * state. A frame's commit index therefore never covers entries in later frames. If those frames
+ * were lost, it would mark the old entries that they were to replace as committed.
  */
 export function writeFrames(
   out: FrameWriter,
@@ -48,7 +48,7 @@ export function writeFrames(
   if (compacted !== null) writeChange(out, { kind: 'compacted', group, mark: compacted }, changes);
 }
 
-/** The frame of a change that is not the entries of a write, and the change itself. */
+/** Adds `change` to `changes` and encodes its frame, if any. For entries, use `writeEntries`. */
 export function writeChange(out: FrameWriter, change: Change, changes: Change[]): void {
   changes.push(change);
   switch (change.kind) {
@@ -86,7 +86,7 @@ export function writeChange(out: FrameWriter, change: Change, changes: Change[])
   }
 }
 
-/** Entries for the log, or (`FRAME_COPIED`) repeated from an older segment. */
+/** New log entries or, with `FRAME_COPIED`, entries copied from an older segment. */
 export interface EntriesToWrite {
   readonly group: GroupId;
   readonly entries: readonly Entry[];
@@ -94,7 +94,7 @@ export interface EntriesToWrite {
   readonly flags: number;
 }
 
-/** Entries frames: one per term, and a new one after about a megabyte. */
+/** Encodes entries as frames. Starts a new frame for each term and after about a megabyte. */
 export function writeEntries(out: FrameWriter, write: EntriesToWrite, changes: Change[]): void {
   const { group, entries, commit, flags } = write;
   let at = 0;
@@ -121,20 +121,20 @@ export function writeEntries(out: FrameWriter, write: EntriesToWrite, changes: C
   }
 }
 
-/** A frame of an older segment, to the byte. */
+/** Copies a frame from an older segment, with its payload unchanged. */
 export function writeMoved(out: FrameWriter, { frame, payload }: MovedFrame): void {
   const { kind, group, first, term, count } = frame;
   out.begin({ kind, flags: frame.flags & FRAME_COPIED, group, first, term, count }).raw(payload);
   out.end();
 }
 
-/** What a segment starts with. */
+/** Encodes the checkpoint frame that begins every segment. */
 export function writeCheckpoint(out: FrameWriter, checkpoint: Checkpoint): void {
   encodeCheckpoint(out.begin(named('checkpoint', NODE_FRAME)), checkpoint);
   out.end();
 }
 
-/** Says how far the journal is durable, and how far groups are committed. */
+/** Encodes a frame that records the journal's durable position and the groups' commit indexes. */
 export function writeDurableMark(out: FrameWriter, hints: readonly CommitHint[]): void {
   encodeCommitHints(out.begin(named('durable-mark', NODE_FRAME)), hints);
   out.end();

@@ -143,7 +143,7 @@ test('the bytes of a segment header and a meta slot are those of testdata', () =
   assert.deepEqual(decodeSlot(slot.bytes), { kind: 'valid', meta });
 });
 
-test('decodeSegmentHeader() and decodeSlot() name a format that is newer', () => {
+test('decodeSegmentHeader() and decodeSlot() report a newer format version', () => {
   const identity = { cluster: null, node: 'n', incarnation: '0123456789abcdef' };
   const { bytes } = encodeSlot({
     version: 1,
@@ -169,7 +169,7 @@ function withVersion(block: Uint8Array, version: number): Uint8Array {
   return changed;
 }
 
-test('encodeSlot() keeps the first groups when not all fit, and a hundred do', () => {
+test('encodeSlot() fits at least a hundred groups and drops the last ones on overflow', () => {
   const identity = { cluster: CLUSTER, node: 'node-1', incarnation: '0123456789abcdef' };
   const groups = Array.from({ length: 2000 }, (_unused, group) => ({
     group,
@@ -182,7 +182,7 @@ test('encodeSlot() keeps the first groups when not all fit, and a hundred do', (
   assert.deepEqual(slot.meta.groups, groups.slice(0, slot.meta.groups.length));
 });
 
-test('a sealed flush group has no blank sector, ends with filler, and payloads come back', () => {
+test('a sealed flush group has no blank sector, ends with filler, and can be decoded', () => {
   const payload = fc.array(fc.constantFrom(0, 1, 255), { maxLength: 6 });
   const runs = fc.array(fc.tuple(payload, fc.nat(3)), { minLength: 1, maxLength: 6 });
   fc.assert(
@@ -220,7 +220,7 @@ test('chooseMask() finds a mask that no sector repeats', () => {
   assert.equal(chooseMask(bytes, 8, SECTOR_BYTES), 0);
 });
 
-test('decodeCheckpoint() and decodeCommitHints() give back what was written', () => {
+test('decodeCheckpoint() and decodeCommitHints() return what was written', () => {
   const out = new FrameWriter();
   writeCheckpoint(out, CHECKPOINT);
   writeDurableMark(out, [{ group: 4, commit: 1000 }]);

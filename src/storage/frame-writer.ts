@@ -19,15 +19,15 @@ import {
   writeU53,
 } from './frame.ts';
 
-/** To begin with; it grows to what a turn needs. */
+/** Initial buffer size. The buffer grows as needed. */
 const CAPACITY_BYTES = 16 * 1024;
 /** A buffer that grew beyond this for one large write is not kept. */
 const CAPACITY_BYTES_KEPT = 8 * 1024 * 1024;
-/** Fills pad frames: anything but zero. */
+/** The filler byte of pad frames. It must not be zero. */
 const PAD_BYTE = 0x5a;
 const PAD = new Uint8Array(SECTOR_BYTES + FRAME_HEADER_BYTES).fill(PAD_BYTE);
 
-/** What a frame is and what it names. */
+/** The header fields that describe a frame's type and contents. */
 export interface FrameName {
   readonly kind: FrameKind;
   readonly flags: number;
@@ -37,14 +37,14 @@ export interface FrameName {
   readonly count: number;
 }
 
-/** Where a flush group goes and what goes before it. */
+/** The position in the journal of a flush group (the frames covered by one sync). */
 export interface Placement {
   readonly salt: number;
   /** Byte offset in the segment, a multiple of the sector. */
   readonly offset: number;
-  /** First byte of what the next sync makes durable: not above `offset`. */
+  /** Offset of the first byte that the next sync will make durable; at most `offset`. */
   readonly flushOffset: number;
-  /** frameSeq of the first frame. */
+  /** Sequence number of the first frame. */
   readonly seq: number;
   readonly durableSeq: number;
   /** Header checksum of the frame before. */
@@ -62,9 +62,8 @@ export interface SealedFrames {
 }
 
 /**
- * Collects the frames of one flush group in one buffer: payloads are encoded once, as they come,
- * and everything that depends on the place (sequence, salt, mask, checksums) is filled in by
- * `seal`.
+ * Collects the frames of one flush group in a buffer. Payloads are encoded as they are added.
+ * `seal` fills in the fields that depend on the position: sequence number, salt, mask, checksums.
  */
 export class FrameWriter {
   #bytes = new ByteWriter(CAPACITY_BYTES);
@@ -76,18 +75,18 @@ export class FrameWriter {
     return this.#starts.length;
   }
 
-  /** Bytes that `seal` will give, the pad frame included. */
+  /** The number of bytes that `seal` will return, including the pad frame. */
   get sealedBytes(): number {
     return roundUp(this.#bytes.length + FRAME_HEADER_BYTES + PAD_BYTES_MIN, SECTOR_BYTES);
   }
 
-  /** Begins a frame; its payload goes to the writer that is returned, until `end`. */
+  /** Starts a frame. Write its payload to the returned writer, then call `end`. */
   begin(name: FrameName): ByteWriter {
     assert(!this.#opened, () => `${name.kind} begun inside a frame`);
     this.#opened = true;
     const out = this.#bytes;
     this.#starts.push(out.length);
-    // In the order of AT; what `seal` fills in is zero.
+    // Write the header fields in the order of `AT`, with zeros for those filled in later.
     out.u32(0).u32(0).u53(0).u53(0).u8(kindCode(name.kind)).u8(name.flags).u16(0);
     out.u32(name.group).u53(name.first).u32(name.term).u32(name.count);
     return out.u32(0).u32(0).u32(0).u32(0);
@@ -108,7 +107,7 @@ export class FrameWriter {
     this.#opened = false;
   }
 
-  /** Ends the flush group with a pad frame and makes it valid at its place. */
+  /** Appends a pad frame and completes all frame headers for the given position. */
   seal(place: Placement): SealedFrames {
     this.#pad(place.last ? FRAME_LAST : 0);
     const bytes = this.#bytes.view();
@@ -128,7 +127,7 @@ export class FrameWriter {
     return { bytes, lastSeq: seq - 1, chain };
   }
 
-  /** Forgets the frames. */
+  /** Discards the collected frames. */
   reset(): void {
     if (this.#bytes.length > CAPACITY_BYTES_KEPT) this.#bytes = new ByteWriter(CAPACITY_BYTES);
     else this.#bytes.reset();
@@ -153,7 +152,7 @@ function sealPayload(bytes: Uint8Array, view: DataView, start: number): void {
   const length = view.getUint32(start + AT.length, true);
   const from = start + FRAME_HEADER_BYTES;
   if (length >= SECTOR_BYTES) {
-    // The zeros up to a multiple of eight belong to the sector and are masked with it.
+    // The alignment padding is part of the sector, so it is masked with the payload.
     const to = from + roundUp(length, 8);
     const mask = chooseMask(bytes, from, to);
     if (mask !== 0) {

@@ -1,33 +1,33 @@
 /**
- * Frames: what a segment is made of. A 64-byte header that names what follows, a payload, zeros up
- * to a multiple of eight. Layout and reasons: docs/formats.md. What must hold:
+ * A segment consists of frames. Each has a 64-byte header, a payload, and zero padding to a
+ * multiple of eight bytes (docs/formats.md). Invariants:
  *
- * - A header is valid at one offset of one segment only: its checksum is seeded with both.
- * - No aligned 512-byte sector of a flush group is all zero; so a sector that never reached the
- *   disk, in a file that was filled with zeros, is recognised. The first and last eight bytes of a
- *   header are never zero, a payload is masked when it would fill a sector with zeros, and a flush
- *   group ends with a pad frame whose payload is not longer than a sector.
- * - The last eight bytes of a flush group are filler, none of them zero: so a group that was cut
- *   short inside a sector is recognised too (scan.ts).
+ * - A header is valid only at one offset of one segment, because its checksum is seeded with both.
+ * - No aligned 512-byte sector of a flush group is all zero. Segments are prefilled with zeros, so
+ *   this reveals sectors that never reached the disk. To ensure it, the first and last eight bytes
+ *   of a header are never zero, a payload that would fill a sector with zeros is masked, and a
+ *   flush group ends with a pad frame.
+ * - The last eight bytes of a flush group are non-zero filler. This reveals a write that was cut
+ *   short inside a sector (scan.ts).
  */
 import { checksum } from './crc.ts';
 
 /** The unit that a disk writes whole or not at all. */
 export const SECTOR_BYTES = 512;
 
-/** A frame's header. */
+/** Size of a frame header. */
 export const FRAME_HEADER_BYTES = 64;
 
 /** `QLF1`; on disk it is XORed with the segment's salt. */
 export const FRAME_MAGIC = 0x31464c51;
 
-/** The payload of a pad frame has at least so many bytes, none of them zero. */
+/** Minimum payload size of a pad frame. None of its bytes is zero. */
 export const PAD_BYTES_MIN = 8;
 
 /** Payload bytes after which an Entries frame is closed and another one begun. */
 export const FRAME_PAYLOAD_BYTES_GOAL: number = 1024 * 1024;
 
-/** What a frame says. */
+/** The type of a frame. */
 export type FrameKind =
   | 'entries'
   | 'hard-state'
@@ -51,22 +51,22 @@ const KINDS: readonly FrameKind[] = [
   'forgotten',
 ];
 
-/** The number of a kind on disk; 0 is none. */
+/** Returns the on-disk code of a frame type. Codes start at 1. */
 export function kindCode(kind: FrameKind): number {
   return KINDS.indexOf(kind) + 1;
 }
 
-/** Flag bits of a header. */
+/** Header flag: this is the last frame of its flush group. */
 export const FRAME_LAST = 1;
 /** The payload is XORed with the header's 16-bit mask. */
 export const FRAME_MASKED = 2;
-/** Entries repeated from an older segment: they fill in, they replace nothing. */
+/** Header flag: entries copied from an older segment. They only fill gaps and never overwrite. */
 export const FRAME_COPIED = 4;
 
-/** The group number of frames that belong to the node. */
+/** The group id used for frames that do not belong to any group. */
 export const NODE_FRAME = 0xffffffff;
 
-/** Where the fields of a header are. */
+/** Byte offsets of the fields in a frame header. */
 export const AT = {
   magic: 0,
   length: 4,
@@ -85,7 +85,7 @@ export const AT = {
   crc: 60,
 } as const;
 
-/** A header as read. */
+/** A decoded frame header. */
 export interface Frame {
   /** Byte offset of the header in its segment. */
   readonly offset: number;
@@ -149,7 +149,7 @@ export function readHeader(bytes: Uint8Array, offset: number, salt: number): Fra
   };
 }
 
-/** The payload as it lies in the segment: a view, masked when the header says so. */
+/** Returns a view of the payload as stored, without removing its mask. */
 export function storedPayload(bytes: Uint8Array, frame: Frame): Uint8Array {
   const from = frame.offset + FRAME_HEADER_BYTES;
   return bytes.subarray(from, from + frame.length);
@@ -172,10 +172,10 @@ export function applyMask(bytes: Uint8Array, from: number, to: number, mask: num
 }
 
 /**
- * The mask for a payload at [from, to), both multiples of eight, of a buffer that starts at a
- * sector boundary: 0 when no whole sector of it is zero. A mask fails only for a sector that
- * repeats it, so one of 65,535 is always free below 32 MiB; a larger payload made to use all of
- * them stays as it is.
+ * Chooses an XOR mask that leaves no sector of the payload all zero. Returns 0 if none is needed.
+ * `from` and `to` are multiples of eight, and `bytes` starts at a sector boundary. Each sector
+ * rules out at most one of the 65,535 masks, so one is always available below 32 MiB. A larger
+ * payload that rules out all masks stays unmasked.
  */
 export function chooseMask(bytes: Uint8Array, from: number, to: number): number {
   const firstSector = roundUp(from, SECTOR_BYTES);
@@ -201,7 +201,7 @@ export function isBlankSector(bytes: Uint8Array, offset: number): boolean {
 
 /** Whether [from, to) is all zero. */
 export function isBlank(bytes: Uint8Array, from: number, to: number): boolean {
-  // Most of a segment is looked at when it is opened: four bytes at a time.
+  // Compare four bytes at a time, because most of each segment is scanned at startup.
   const words = new DataView(bytes.buffer, bytes.byteOffset, to);
   let at = from;
   for (; at + 4 <= to; at += 4) if (words.getUint32(at, true) !== 0) return false;
@@ -209,7 +209,7 @@ export function isBlank(bytes: Uint8Array, from: number, to: number): boolean {
   return true;
 }
 
-/** The two bytes that a whole sector repeats, or null. */
+/** Returns the 16-bit value that fills the whole sector, or null if its contents vary. */
 function repeatedPair(bytes: Uint8Array, offset: number): number | null {
   const low = bytes[offset] ?? 0;
   const high = bytes[offset + 1] ?? 0;

@@ -3,8 +3,8 @@ import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 
 /**
- * Freed at once. Where a file system tells the disk about every free block (`discard`), syncs of
- * other files wait for that: 0.3 s after 1 GB.
+ * Bytes freed per step. On a file system mounted with `discard`, freeing blocks delays syncs of
+ * other files, by about 0.3 s for 1 GB.
  */
 const STEP_BYTES = 16_777_216;
 const PAUSE_MS = 10;
@@ -12,18 +12,18 @@ const PAUSE_MS = 10;
 const truncate = promisify(fs.ftruncate);
 const close = promisify(fs.close);
 
-/** The file that is being freed: one after the other. */
+/** The end of the queue: files are freed one at a time. */
 let last: Promise<void> = Promise.resolve();
 
 /**
- * Frees the blocks of a large file that has no name any more, a part at a time and off the thread,
- * and closes it. A process that ends frees the rest.
+ * Truncates a large unlinked file in steps in the background, then closes it. If the process exits
+ * first, the operating system frees the rest.
  */
 export function freeSlowly(descriptor: number, bytes: number): void {
   last = last
     .then(() => free(descriptor, bytes))
     .catch(() => {
-      // Nothing is lost: the file is gone.
+      // Safe to ignore: the file is already unlinked.
     });
 }
 

@@ -1,6 +1,6 @@
 import type { Entry, Index } from '../raft/entry.ts';
 
-/** A group's entries while its frames are being replayed; places may be missing. */
+/** A group's log during journal replay. It may have gaps. */
 export class GroupLog {
   /** By index; absent where a frame was lost or its segment is gone. */
   readonly #entries = new Map<Index, Entry>();
@@ -15,14 +15,14 @@ export class GroupLog {
     return this.#last;
   }
 
-  /** `entries` replace whatever is at `first` and after; none at all is a truncation. */
+  /** Replaces the entries from `first` onward. An empty list only truncates the log. */
   put(first: Index, entries: readonly Entry[]): void {
     this.cut(first);
     for (const entry of entries) this.#entries.set(entry.index, entry);
     this.#last = first + entries.length - 1;
   }
 
-  /** Entries repeated from a segment that may be gone: only what is missing is taken. */
+  /** Fills gaps with entries copied from an older segment. Existing entries are kept. */
   fill(entries: readonly Entry[]): void {
     for (const entry of entries) {
       if (entry.index > this.#last || this.#entries.has(entry.index)) continue;
@@ -30,31 +30,31 @@ export class GroupLog {
     }
   }
 
-  /** Entries at these places existed and cannot be read. */
+  /** Records that `count` entries starting at `first` were written but cannot be read. */
   lose(first: Index, count: number): void {
     this.cut(first);
     this.#last = first + count - 1;
   }
 
-  /** Entries from `first` on are gone. */
+  /** Removes the entries from `first` onward. */
   cut(first: Index): void {
     for (let index = this.#last; index >= first; index--) this.#entries.delete(index);
     this.#last = Math.min(this.#last, first - 1);
   }
 
-  /** A checkpoint says where the log ended. */
+  /** Sets the last index to the one recorded in a checkpoint, removing any later entries. */
   endAt(last: Index): void {
     this.cut(last + 1);
     this.#last = last;
   }
 
-  /** Nothing is left; the log goes on after `index`. */
+  /** Removes all entries. The log continues after `index`. */
   reset(index: Index): void {
     this.#entries.clear();
     this.#last = index;
   }
 
-  /** Entries up to `index` are no longer needed. */
+  /** Removes the entries up to and including `index`. */
   forget(index: Index): void {
     if (index >= this.#last) this.reset(index);
     else if (this.#entries.size > 0) {
@@ -62,7 +62,7 @@ export class GroupLog {
     }
   }
 
-  /** The entries after `index` up to the first that is missing, and that one's index or null. */
+  /** Returns the consecutive entries after `index`, and the first missing index, if any. */
   after(index: Index): { readonly entries: Entry[]; readonly missing: Index | null } {
     const entries: Entry[] = [];
     for (let at = index + 1; at <= this.#last; at++) {

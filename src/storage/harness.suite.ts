@@ -1,4 +1,4 @@
-/** What the tests of the journal share: a clock that stands still, and a group's log in memory. */
+/** Shared helpers for journal tests: a manual clock and an in-memory model of a group's log. */
 import type { Clock, Timer } from '../base/clock.ts';
 import type { QuorliteError } from '../base/errors.ts';
 import type { GroupId } from '../base/ids.ts';
@@ -19,7 +19,7 @@ export const CONFIG: Config = {
   members: [],
 };
 
-/** Time moves when a test says so. */
+/** A clock that advances only when the test requests it. */
 export class TestClock implements Clock {
   #now = 0;
   #timers: { at: number; fire: () => void }[] = [];
@@ -47,12 +47,12 @@ export class TestClock implements Clock {
     this.defer(run);
   }
 
-  /** Runs what was deferred, and what that defers, until nothing is left. */
+  /** Runs deferred callbacks, including newly deferred ones, until none is left. */
   drain(): void {
     for (let run = this.#deferred.shift(); run !== undefined; run = this.#deferred.shift()) run();
   }
 
-  /** Lets time pass, with the timers that become due. */
+  /** Advances the time and fires the timers that become due. */
   advance(ms: number): void {
     const end = this.#now + ms;
     this.drain();
@@ -75,7 +75,7 @@ export function testDisk(clock: TestClock): MemoryDisk {
   return disk;
 }
 
-/** An open journal and what it told. */
+/** An open journal with its recovery result and the events that it reported. */
 export interface Opened {
   readonly journal: Journal;
   readonly groups: Map<GroupId, RecoveredGroup>;
@@ -110,13 +110,13 @@ export function openTestJournal(
   return { ...opened, fatal, space };
 }
 
-/** A write that does nothing but what is given. */
+/** Builds a write with the given fields and empty defaults for the rest. */
 export function writeOf(parts: Partial<Write>): Write {
   const nothing = { hardState: null, installed: null, entries: [], compacted: null, commit: 0 };
   return { ticket: 0, ...nothing, ...parts };
 }
 
-/** Consecutive entries of one term whose bytes tell them apart. */
+/** Builds consecutive entries of one term, each with distinct data. */
 export function entriesFrom(first: Index, count: number, term = 1, bytes = 40): Entry[] {
   return Array.from({ length: count }, (_unused, at) => {
     const data = new Uint8Array(bytes).fill((first + at + term * 7) % 256);
@@ -128,7 +128,7 @@ export function markAt(index: Index, term = 1): SnapshotMark {
   return { index, term, config: CONFIG };
 }
 
-/** A group as the writes so far should leave it. */
+/** The expected state of a group after the writes so far. */
 export class ModelGroup {
   hardState: HardState = { term: 0, vote: null };
   mark: SnapshotMark | null = null;
@@ -162,7 +162,7 @@ export class ModelGroup {
   }
 }
 
-/** One line per entry, mark and term: equal texts, equal groups. */
+/** Formats a group's term, mark and entries as text, for comparing groups. */
 export function describeGroup(group: {
   readonly hardState: HardState;
   readonly mark: SnapshotMark | null;

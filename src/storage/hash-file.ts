@@ -7,19 +7,19 @@ import type { DiskFile } from './disk.ts';
 /** Bytes hashed in one turn of the loop: about a millisecond. */
 const CHUNK_BYTES = 1024 * 1024;
 
-/** Stops work that goes on over many turns; its callback is then not called. */
+/** A flag that cancels asynchronous work. Cancelled work does not call its callback. */
 export interface Cancellation {
   cancelled: boolean;
 }
 
-/** What a file's bytes hash to. */
+/** The size and hash of a file. */
 export interface FileHash {
   readonly size: number;
   /** SHA-256, 64 hexadecimal digits. */
   readonly hash: string;
 }
 
-/** Hashes a file a piece a turn, so that sockets and elections go on. */
+/** Hashes a file, one chunk per event loop turn, so that networking and timers are not blocked. */
 export function hashFile(
   file: DiskFile,
   clock: Clock,

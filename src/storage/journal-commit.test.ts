@@ -8,7 +8,7 @@ const SECTORS = 12;
 
 const OPTIONS = { spares: 0, segmentBytes: 65_536 };
 
-test('a torn write tells no commit of entries it did not bring', () => {
+test('a torn write does not mark the entries that it was replacing as committed', () => {
   for (let kept = 0; kept <= SECTORS; kept++) {
     const clock = new TestClock();
     const disk = testDisk(clock);
@@ -16,7 +16,7 @@ test('a torn write tells no commit of entries it did not bring', () => {
     const old = { hardState: { term: 1, vote: null }, entries: entriesFrom(1, 9) };
     journal.append(1, writeOf(old), () => {});
     journal.flush();
-    // Another leader replaces what was never committed, and says that some of its own entries are.
+    // A new leader overwrites uncommitted entries and commits some of its own in the same write.
     let dead = false;
     disk.fault = ({ operation }) => {
       dead ||= operation === 'sync';
@@ -40,13 +40,13 @@ test('a torn write tells no commit of entries it did not bring', () => {
   }
 });
 
-test('a group that lost frames takes nothing after its mark for committed', () => {
+test('a group that lost frames resets its commit index to its snapshot mark', () => {
   const clock = new TestClock();
   const disk = testDisk(clock);
   const { journal } = openTestJournal(disk, clock, OPTIONS);
   const writes = [
     { hardState: { term: 1, vote: null }, entries: entriesFrom(1, 9) },
-    // These replace what was never committed, and will be lost without a trace.
+    // These entries overwrite uncommitted ones. The test then destroys their frame.
     { hardState: { term: 2, vote: null }, entries: entriesFrom(3, 4, 2, 700) },
     { entries: entriesFrom(7, 2, 2), commit: 6 },
     { entries: entriesFrom(9, 1, 2), commit: 8 },
@@ -57,7 +57,7 @@ test('a group that lost frames takes nothing after its mark for committed', () =
   }
   const segment = `/data/journal/${disk.list('/data/journal')[0] ?? ''}`;
   const bytes = disk.readAll(segment).slice();
-  // The sectors from the header of the frame on, found by what its first entry is filled with.
+  // Find the frame by its first entry's fill byte, and overwrite it including its header.
   const at = bytes.indexOf(3 + 2 * 7, 4096 + 1024);
   bytes.fill(0xa5, at - (at % 512), at + 4 * 700);
   disk.replace(segment, bytes);

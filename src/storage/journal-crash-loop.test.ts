@@ -1,10 +1,9 @@
 /**
- * A node's whole life, many times over: cycles of writing, a death at any call of the disk, and a
- * start. A death is one of the process (what was written stays in the page cache), of the machine
- * (what was not synced is lost sector by sector), or an error of a call, after which the node stops
- * itself. Starts are interrupted in the same ways. Whatever happens, every acknowledged write must
- * be there or be covered by a mark that is, and no group may be recovering: no bit was flipped and
- * no sync lied, so there is nothing to doubt.
+ * Repeats cycles of writing, failing at a random disk call, and restarting. A failure is a killed
+ * process (the page cache survives), a power loss (unsynced sectors may be lost), or an I/O error
+ * that stops the node. Startup is interrupted in the same ways. Every acknowledged write must
+ * survive or be covered by a snapshot mark. No group may enter recovering mode, because no durable
+ * data is ever damaged.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -29,7 +28,7 @@ import { type DiskFault, MemoryDisk } from './memory-disk.ts';
 const CYCLES = 30;
 const GROUPS = 3;
 
-/** A state a group may come back in. */
+/** A state in which a group may validly be recovered. */
 interface State {
   readonly model: ModelGroup;
   acknowledged: boolean;
@@ -72,7 +71,7 @@ class Life {
     this.#check(opened);
   }
 
-  /** Null when the process died of it. */
+  /** Opens the journal. Returns null if an injected fault interrupted the startup. */
   #start(): Opened | null {
     this.#clock = new TestClock();
     try {
@@ -100,7 +99,7 @@ class Life {
     if (!this.#struck) assert.deepEqual(opened.fatal, [], this.#story.join('\n'));
   }
 
-  /** The call after `calls` more fails, and with it the process, in one way or another. */
+  /** Schedules a random fatal fault after `calls` more disk calls. */
   #schedule(calls: number): void {
     const at = this.#disk.calls + calls;
     const fault = this.#pick<'killed' | 'disk' | 'short'>(['killed', 'killed', 'disk', 'short']);
@@ -132,7 +131,7 @@ class Life {
     const before = states.at(-1)?.model ?? new ModelGroup();
     const committed = states.findLast(({ acknowledged }) => acknowledged)?.model.last ?? 0;
     const write = this.#someWrite(before, Math.min(committed, before.last));
-    // Each part is a frame or more, and any beginning of them may be what is found.
+    // Each part is written as separate frames, and a crash may leave any prefix of them.
     const parts: Write[] = [
       writeOf({ hardState: write.hardState }),
       writeOf({ installed: write.installed }),
@@ -174,7 +173,7 @@ class Life {
     return writeOf({ entries, commit: committed });
   }
 
-  /** Entries after some index that is not below `from`. */
+  /** Generates entries that follow a random index at or after `from`. */
   #someEntries(model: ModelGroup, from: number): Write['entries'] {
     const after = from + below(this.#random, model.last - from + 1);
     const bytes = this.#pick([0, 10, 100, 300, 700, 2000, 9000]);
@@ -198,7 +197,7 @@ class Life {
       );
       const model = states[match]?.model;
       assert(model !== undefined, `group ${group} came back as\n${text}\n${story()}`);
-      // What was reported is durable: it may not be gone at the next start.
+      // Recovered state must be durable, so it must also survive the next restart.
       next.set(group, [{ model, acknowledged: true }]);
     }
     this.#states = next;
@@ -225,7 +224,7 @@ class Life {
   }
 }
 
-test('Journal keeps what it acknowledged through deaths at any call of the disk', () => {
+test('Journal keeps acknowledged writes after a crash at any disk call', () => {
   // CRASH_LOOPS=2000 takes a minute.
   const numRuns = Number(process.env['CRASH_LOOPS'] ?? 60);
   fc.assert(

@@ -1,9 +1,8 @@
 /**
- * One short life of a node, ended at each of its calls to the disk in turn, by the death of the
- * process and by that of the machine, and of what the machine had not synced every subset lost:
- * all of them where few things are at stake, else each alone, all but each, each beginning and each
- * end. Crashes alone must never cost an acknowledged write, keep a node from starting, or leave a
- * doubt.
+ * Runs a short workload and interrupts it at each disk call in turn, by a killed process and by a
+ * power loss. With few unsynced changes, every subset of them is lost. Otherwise the test loses
+ * each one, all but one, each prefix and each suffix. A crash must never lose an acknowledged
+ * write, prevent startup, or cause recovering mode.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -21,7 +20,7 @@ import {
 } from './harness.suite.ts';
 import type { MemoryDisk, Volatile } from './memory-disk.ts';
 
-/** With so many things at stake all their subsets are tried. */
+/** Up to this many unsynced changes, every subset of them is tested. */
 const EXHAUSTIVE = 6;
 
 const OPTIONS = [
@@ -29,13 +28,13 @@ const OPTIONS = [
   { spares: 1, sync: 'background' },
 ] as const;
 
-/** What was acknowledged when the process died, and what may be there besides. */
+/** The state acknowledged before the crash, and unacknowledged state that may also survive. */
 interface Told {
   readonly models: ModelGroup[];
   acknowledged: number;
 }
 
-/** Starts, writes, rolls, compacts, retires, says it is idle, and starts again. */
+/** The workload: opens, writes, switches and deletes segments, compacts, idles and reopens. */
 function live(
   { disk, clock }: { readonly disk: MemoryDisk; readonly clock: TestClock },
   told: Told,
@@ -65,7 +64,7 @@ function live(
   journal.close();
 }
 
-/** A life that ends at call `end`; null when it has fewer calls. */
+/** Runs the workload and kills it at disk call `end`. Returns null if it finishes earlier. */
 function dieAt(
   end: number,
   options: (typeof OPTIONS)[number],
@@ -81,14 +80,14 @@ function dieAt(
   try {
     live({ disk, clock }, told, options);
   } catch (error) {
-    // A start throws when the disk does.
+    // Opening the journal throws if a disk call fails.
     assert.match(String(error), /the process died/);
   }
   disk.fault = null;
   return died ? { disk, told } : null;
 }
 
-/** Which of `count` things are lost, in every way that is tried. */
+/** Returns the loss patterns to test for `count` unsynced changes. */
 function losses(count: number): ((at: number) => boolean)[] {
   if (count <= EXHAUSTIVE) {
     return Array.from({ length: 1 << count }, (_, set) => (at: number) => (set & (1 << at)) !== 0);
@@ -102,7 +101,7 @@ function losses(count: number): ((at: number) => boolean)[] {
   return [...all.flat(), () => false];
 }
 
-/** Numbers what a crash asks about; what is being made under a temporary name is one thing. */
+/** Numbers the unsynced changes. Changes to a temporary file count as one. */
 function numbered(): (what: Volatile) => number {
   const known = new Map<string, number>();
   return (what) => {
@@ -136,7 +135,7 @@ function check(disk: MemoryDisk, told: Told, what: string): void {
 
 for (const options of OPTIONS) {
   const name = `${options.spares} spares, ${options.sync}`;
-  test(`L1, L5: a death at any call, whatever writes are lost, costs nothing: ${name}`, () => {
+  test(`L1, L5: a crash at any disk call loses no acknowledged write: ${name}`, () => {
     let deaths = 0;
     for (let end = 0; ; end++) {
       const death = dieAt(end, options);

@@ -59,7 +59,7 @@ function reopen(disk: MemoryDisk): Opened | null {
   }
 }
 
-/** Every acknowledged entry is back, or the group says that it may not be. */
+/** Asserts that each group either has all its acknowledged entries or is marked as recovering. */
 function assertNothingSilentlyLost(opened: Opened, models: Models, what: string): void {
   for (const [group, model] of models) {
     const found = opened.groups.get(group);
@@ -73,7 +73,7 @@ function assertNothingSilentlyLost(opened: Opened, models: Models, what: string)
   }
 }
 
-/** As above, but a group may have more than the model: the group of frames behind it. */
+/** Like `assertNothingSilentlyLost`, but allows extra entries from the next flush group. */
 function assertNoneMissing(opened: Opened, models: Models, what: string): void {
   for (const [group, model] of models) {
     const found = opened.groups.get(group);
@@ -94,14 +94,14 @@ function filesOf(disk: MemoryDisk): { readonly path: string; readonly bytes: Uin
   return disk.paths().map((path) => ({ path, bytes: disk.readAll(path) }));
 }
 
-/** Bytes of a segment up to its last one that is not zero. */
+/** Returns the length of a segment without its trailing zeros. */
 function usedBytes(bytes: Uint8Array): number {
   let end = bytes.length;
   while (end > 0 && bytes[end - 1] === 0) end--;
   return end;
 }
 
-test('Journal.open() gives back an acknowledged journal as it was', () => {
+test('Journal.open() restores all acknowledged writes', () => {
   for (const close of [true, false]) {
     const { disk, models } = smallJournal(close);
     const opened = reopen(disk);
@@ -116,7 +116,7 @@ test('Journal.open() gives back an acknowledged journal as it was', () => {
   }
 });
 
-/** Offsets of a segment behind its header, with the zeros that nobody wrote. */
+/** Size of a segment after its header, including unused space. */
 const FRAME_BYTES = SEGMENT_BYTES_MIN - SEGMENT_HEADER_BYTES;
 
 /** A journal of two segments and meta, small enough to damage every byte of it in turn. */
@@ -124,11 +124,11 @@ interface TinyJournal {
   readonly disk: MemoryDisk;
   /** Everything that was acknowledged. */
   readonly models: Models;
-  /** The same without the last flush group: all that later frames prove durable, when killed. */
+  /** The state without the last flush group, which is not provably durable after a kill. */
   readonly proven: Models;
 }
 
-/** Each kind of record, acknowledged; closed, or the process killed right after. */
+/** Builds a journal with every kind of record, then closes it or kills the process. */
 function tinyJournal(close: boolean): TinyJournal {
   const clock = new TestClock();
   const disk = testDisk(clock);
@@ -155,7 +155,7 @@ function tinyJournal(close: boolean): TinyJournal {
     [1, { hardState: { term: 3, vote: 'c' }, entries: entriesFrom(3, 2, 3, 500) }],
     [0, { compacted: markAt(2), commit: 2 }],
   ]);
-  // Does not fit: the next segment, with a checkpoint.
+  // This write does not fit, so it starts a new segment with a checkpoint.
   write([[7, { entries: entriesFrom(10, 2, 5, 600), commit: 10 }]]);
   write([[0, { entries: entriesFrom(4, 1), commit: 3 }]]);
   if (close) journal.close();
@@ -166,7 +166,7 @@ function tinyJournal(close: boolean): TinyJournal {
 for (const close of [true, false]) {
   const state = close ? 'closed' : 'killed';
 
-  test(`L2: no flipped byte of a ${state} journal gives a shorter history`, () => {
+  test(`L2: a flipped byte in a ${state} journal never loses data silently`, () => {
     const { disk, models } = tinyJournal(close);
     const verdicts = new Set<string>();
     let opens = 0;
@@ -190,7 +190,7 @@ for (const close of [true, false]) {
     assert.deepEqual(seen, ['ambiguous', 'corrupt', 'harmless', 'refuse', 'torn']);
   });
 
-  test(`L2: no cut file of a ${state} journal gives a shorter history`, () => {
+  test(`L2: a truncated file in a ${state} journal never loses data silently`, () => {
     const { disk, models } = tinyJournal(close);
     for (const { path, bytes } of filesOf(disk)) {
       for (let at = 0; at < bytes.length; at++) {
@@ -202,13 +202,13 @@ for (const close of [true, false]) {
     }
   });
 
-  // Of a killed journal nothing proves the last group: zeros in its place are what a crash before
-  // the sync leaves. With everything before it is another matter.
-  test(`L2: no zeroed end of a ${state} journal takes more than what nothing proves`, () => {
+  // After a kill, a zeroed last flush group is indistinguishable from a crash before its sync. The
+  // loss of any earlier flush group must be detected.
+  test(`L2: a zeroed end of a ${state} journal hides at most the last flush`, () => {
     const { disk, proven } = tinyJournal(close);
     for (const { path, bytes } of filesOf(disk)) {
       for (let at = 0; at < usedBytes(bytes); at++) {
-        // The same file as the one before.
+        // Zeroing from here would produce the same file as a neighbouring offset.
         if (bytes[at] === 0) continue;
         const copy = disk.fork();
         copy.replace(path, bytes.slice().fill(0, at));
@@ -220,9 +220,8 @@ for (const close of [true, false]) {
 }
 
 /**
- * Whether a byte is tried by the two tests that follow instead: what recovery does with a header
- * or a copy of meta hangs on one answer, and these tests ask for it at every byte. One in 97 is
- * opened all the same.
+ * Whether to skip a byte of a segment header or meta slot. The next two tests check each of these
+ * bytes against the decoder, so full recovery runs for only one in 97.
  */
 function isAlike(path: string, bytes: Uint8Array, at: number): boolean {
   if (at % 97 === 0) return false;
@@ -231,7 +230,7 @@ function isAlike(path: string, bytes: Uint8Array, at: number): boolean {
     : at < SEGMENT_HEADER_BYTES;
 }
 
-test('L2: no flipped byte of a segment header is overlooked', () => {
+test('L2: every flipped byte in a segment header is detected', () => {
   const { disk } = tinyJournal(true);
   for (const { path, bytes } of filesOf(disk)) {
     if (!path.endsWith('.seg')) continue;
@@ -246,7 +245,7 @@ test('L2: no flipped byte of a segment header is overlooked', () => {
   }
 });
 
-test('L2: no flipped byte of a copy of meta is overlooked', () => {
+test('L2: every flipped byte in a meta slot is detected', () => {
   const { disk } = tinyJournal(true);
   const bytes = disk.readAll('/data/meta');
   for (const from of [0, META_SLOT_BYTES]) {
@@ -262,7 +261,7 @@ test('L2: no flipped byte of a copy of meta is overlooked', () => {
   }
 });
 
-test('L2: a missing segment or meta file is refused, not taken for a shorter history', () => {
+test('L2: a missing segment or meta file never loses data silently', () => {
   const { disk, models } = smallJournal(true);
   for (const { path } of filesOf(disk)) {
     const copy = disk.fork();
@@ -292,7 +291,7 @@ test('L2: damage is still known after another restart', () => {
   }
 });
 
-test('L1: every subset of lost sectors of the last flush group leaves a node that starts', () => {
+test('L1: the node starts after losing any subset of sectors of the last flush group', () => {
   const clock = new TestClock();
   const disk = testDisk(clock);
   const { journal } = openTestJournal(disk, clock, { segmentBytes: 16384 });

@@ -20,10 +20,10 @@ import { MemoryDisk } from './memory-disk.ts';
 
 type States = Map<GroupId, { model: ModelGroup; acknowledged: boolean }[]>;
 
-/** A journal under random writes, and the states each group may come back in. */
+/** A journal under random writes, and the valid recovery states of each group. */
 class Run {
   readonly #random: Sfc32;
-  /** Another one after each restart: what a dead process deferred never runs. */
+  /** Replaced at each restart, so that callbacks of the crashed process never run. */
   #clock = new TestClock();
   readonly #disk: MemoryDisk;
   readonly #sync: 'inline' | 'background';
@@ -104,7 +104,7 @@ class Run {
     this.#opened = opened;
     this.#check();
     if (below(random, 4) === 0) {
-      // Crash again at once: what was reported must be durable by now.
+      // Crash again immediately, to check that the recovered state is durable.
       this.#disk.crash(() => true);
       this.#opened = this.#open();
       this.#check();
@@ -137,7 +137,7 @@ class Run {
 }
 
 for (const sync of ['inline', 'background'] as const) {
-  test(`Journal gives back what was acknowledged after random writes and crashes, ${sync}`, () => {
+  test(`Journal restores acknowledged data after random writes and crashes, ${sync}`, () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 0x7fffffff }), (seed) => {
         new Run(seed, sync).run(120);

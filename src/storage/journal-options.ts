@@ -4,29 +4,32 @@ import type { Disk } from './disk.ts';
 import type { Identity } from './segment.ts';
 import type { SyncMode } from './sync-policy.ts';
 
-/** How a journal is opened; see `JOURNAL_DEFAULTS`. */
+/** Options for opening a journal; see `JOURNAL_DEFAULTS`. */
 export interface JournalOptions {
   readonly disk: Disk;
   readonly clock: Clock;
-  /** Directory of the segments; made when it is not there. */
+  /** The directory for segment files. It is created if it does not exist. */
   readonly directory: string;
   /** The file `meta`, outside `directory`. */
   readonly metaPath: string;
   readonly identity: Identity;
   /** A multiple of 4096, at least 8192. */
   readonly segmentBytes: number;
-  /** Segments kept ready. */
+  /** Number of empty segments to preallocate. */
   readonly spares: number;
   readonly sync: SyncMode;
   readonly syncInlineMaxMs: number;
   readonly syncInlineWorstMs: number;
-  /** Called once: the disk refused a write or a sync, and the node must stop. */
+  /** Called once if a write or sync fails. The node must then stop. */
   readonly onFatal: (error: QuorliteError) => void;
-  /** True when there is no room for another spare: refuse proposals. False when there is again. */
+  /**
+   * Called with true when the disk is too full for a spare segment, and with false when space is
+   * available again. The node should reject proposals in between.
+   */
   readonly onSpace: (low: boolean) => void;
 }
 
-/** The choices that are not about where and who. */
+/** Default values of the journal's tuning options. */
 export const JOURNAL_DEFAULTS: Pick<
   JournalOptions,
   'segmentBytes' | 'spares' | 'sync' | 'syncInlineMaxMs' | 'syncInlineWorstMs'
@@ -34,26 +37,26 @@ export const JOURNAL_DEFAULTS: Pick<
   segmentBytes: 16 * 1024 * 1024,
   spares: 2,
   sync: 'adaptive',
-  // Two thread hops and a turn cost a few tenths of a millisecond on a busy machine (measured with
-  // a disk of 0.2 ms: inline 1.2 times the inserts of 64 clients); at 1 ms off-thread wins.
+  // A background sync adds a few tenths of a millisecond on a busy machine. With 64 clients, inline
+  // syncs gave 1.2 times the throughput at 0.2 ms per sync; at 1 ms, background was faster.
   syncInlineMaxMs: 0.5,
-  // A tenth of a heartbeat: the loop may stand still for so long without anybody noticing.
+  // A tenth of the heartbeat interval. Blocking the event loop for this long is harmless.
   syncInlineWorstMs: 10,
 };
 
-/** How the journal is doing. */
+/** The journal's current state and statistics. */
 export interface JournalStatus {
   /** Number of the segment that is written to. */
   readonly segment: number;
   readonly segments: number;
   readonly spares: number;
-  /** Bytes of all segment files but spares. */
+  /** Total size of the segment files, excluding spares. */
   readonly bytes: number;
-  /** Bytes of entries that are needed; an upper bound. */
+  /** An upper bound on the size of the entries that are not compacted yet. */
   readonly liveBytes: number;
   readonly durableSeq: number;
   readonly syncMode: 'inline' | 'background';
-  /** Moving average of a sync. */
+  /** Moving average of the sync duration. */
   readonly syncMs: number;
   readonly spaceLow: boolean;
   readonly state: 'open' | 'failed' | 'closed';

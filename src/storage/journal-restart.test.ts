@@ -1,4 +1,4 @@
-/** A start after a death builds only on what it made durable, and doubts only what it must. */
+/** After a crash, startup must sync the files it relies on and must not report false damage. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -19,7 +19,7 @@ import { decodeSlot, META_SLOT_BYTES } from './meta.ts';
 const HARD_STATE: HardState = { term: 1, vote: 'a' };
 const SEGMENT_1 = '/data/journal/0000000000000001.seg';
 
-/** The process dies at the first call that `strikes` picks; tells whether it has. */
+/** Kills the process at the first call that matches. The result reports whether it happened. */
 function killAt(disk: MemoryDisk, strikes: (call: DiskCall) => boolean): () => boolean {
   let dead = false;
   disk.fault = (call) => {
@@ -29,7 +29,7 @@ function killAt(disk: MemoryDisk, strikes: (call: DiskCall) => boolean): () => b
   return () => dead;
 }
 
-/** Everything that was not synced is lost, names too. */
+/** Simulates a power failure that loses all unsynced data and directory entries. */
 function losePower(disk: MemoryDisk): void {
   disk.fault = null;
   disk.crash(() => true);
@@ -56,7 +56,7 @@ test('Journal.open() makes the name of a spare durable before it writes to it', 
   const clock = new TestClock();
   const disk = testDisk(clock);
   openTestJournal(disk, clock);
-  // Renamed, and its directory not synced.
+  // Kill the process after the spare is renamed but before its directory is synced.
   const killed = killAt(disk, ({ operation }) => operation === 'sync-directory');
   clock.drain();
   assert(killed());
@@ -89,7 +89,7 @@ function newestMeta(disk: MemoryDisk): number {
 }
 
 for (const fault of ['killed', 'disk'] as const) {
-  test(`L10: no crash at a start tears both copies of meta, one not synced, ${fault}`, () => {
+  test(`L10: a startup crash with an unsynced meta slot never tears both, ${fault}`, () => {
     for (let nth = 0; nth < 20; nth++) {
       const clock = new TestClock();
       const disk = testDisk(clock);
@@ -102,15 +102,15 @@ for (const fault of ['killed', 'disk'] as const) {
       journal.flush();
       disk.kill();
       const start = disk.calls;
-      // The one that was left is the newer of the two, and not known durable.
+      // The newer slot was left unsynced, so only the previous version is known to be durable.
       const durable = newestMeta(disk) - 1;
       killAt(disk, ({ number, operation }) => operation !== 'read' && number >= start + nth);
       try {
         openTestJournal(disk, new TestClock(), { spares: 0 });
       } catch {
-        // It died.
+        // Expected: the injected fault killed the process.
       }
-      // Of each slot the end reaches the disk and the beginning does not.
+      // Lose the first sector of each unsynced slot and keep the rest.
       disk.fault = null;
       disk.crash((what) => what.kind === 'sector' && what.offset % META_SLOT_BYTES === 0);
       assert(newestMeta(disk) >= durable, `call ${nth}: meta went back`);
@@ -121,7 +121,7 @@ for (const fault of ['killed', 'disk'] as const) {
   });
 }
 
-test('a segment whose end a crash tore is copied forward like any other', () => {
+test('a segment with a torn end is copied forward like any other', () => {
   const clock = new TestClock();
   const disk = testDisk(clock);
   const first = openTestJournal(disk, clock);
@@ -176,7 +176,7 @@ function oneGroup(entryBytes: number): {
   return { disk, end, text: describeGroup(model) };
 }
 
-test('L1: a write that was cut short anywhere leaves no doubt, at the next starts neither', () => {
+test('L1: a short write never causes recovering mode, even after further restarts', () => {
   const parts = [
     { hardState: { term: 2, vote: 'b' } },
     { entries: entriesFrom(1, 2, 1, 300) },
@@ -213,7 +213,7 @@ test('L1: a write that was cut short anywhere leaves no doubt, at the next start
 
 // The filler at the end of the group has 208 bytes, 8 (the fewest) and 512 (the most).
 for (const entryBytes of [100, 300, 308]) {
-  test(`L2: rot in the last acknowledged group is no write cut short, ${entryBytes} bytes`, () => {
+  test(`L2: corruption of the last flush is not mistaken for a tear, ${entryBytes} bytes`, () => {
     clearEverywhere(entryBytes);
   });
 }
@@ -221,7 +221,7 @@ for (const entryBytes of [100, 300, 308]) {
 function clearEverywhere(entryBytes: number): void {
   const { disk, end, text } = oneGroup(entryBytes);
   for (let at = end - 511; at < end; at++) {
-    // All but the last byte; one byte; one bit.
+    // Three kinds of damage: clear all but the last byte, one byte, or one bit.
     for (const [from, to, mask] of [
       [at, end - 1, 255],
       [at, at + 1, 255],

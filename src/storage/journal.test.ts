@@ -16,7 +16,7 @@ import { encodeSlot, META_SLOT_BYTES } from './meta.ts';
 
 const HARD_STATE = { term: 1, vote: 'a' };
 
-/** A fault hook that strikes the n-th call of an operation and counts the calls after it. */
+/** Fails the n-th call of an operation and counts the calls after it. */
 function strikeNth(
   disk: MemoryDisk,
   operation: DiskCall['operation'],
@@ -32,7 +32,7 @@ function strikeNth(
   return seen;
 }
 
-test('append() and flush() acknowledge in order, before flush() returns when on the thread', () => {
+test('an inline flush() acknowledges appends in order before it returns', () => {
   const clock = new TestClock();
   const { journal } = openTestJournal(testDisk(clock), clock);
   const order: number[] = [];
@@ -47,7 +47,7 @@ test('append() and flush() acknowledge in order, before flush() returns when on 
   assert.deepEqual(order, [1, 2, 3]);
 });
 
-test('flush() from a done goes round once more', () => {
+test('flush() called from a done callback runs another flush', () => {
   const clock = new TestClock();
   const { journal } = openTestJournal(testDisk(clock), clock);
   let rounds = 0;
@@ -61,7 +61,7 @@ test('flush() from a done goes round once more', () => {
   assert.equal(rounds, 4);
 });
 
-test('flush() off the thread has one sync under way; what comes meanwhile follows', () => {
+test('a background flush() runs one sync at a time and then flushes later appends', () => {
   const clock = new TestClock();
   const disk = testDisk(clock);
   const { journal } = openTestJournal(disk, clock, { sync: 'background', segmentBytes: 65536 });
@@ -116,7 +116,7 @@ test('an entry larger than a segment gets a segment of its own', () => {
   assert.equal(found && describeGroup(found), describeGroup(model));
 });
 
-test('entries of several terms and configurations come back as they were', () => {
+test('entries of several terms and configurations are restored unchanged', () => {
   const clock = new TestClock();
   const disk = testDisk(clock);
   const { journal } = openTestJournal(disk, clock);
@@ -133,7 +133,7 @@ test('entries of several terms and configurations come back as they were', () =>
   assert.equal(found.commit, 2);
 });
 
-test('a segment full of zeros in an entry is masked and comes back', () => {
+test('an entry full of zeros is masked and restored', () => {
   const clock = new TestClock();
   const disk = testDisk(clock);
   const { journal } = openTestJournal(disk, clock);
@@ -226,7 +226,7 @@ test('a slow group is copied forward instead of pinning every segment', () => {
   assert.equal(found && describeGroup(found), describeGroup(model));
 });
 
-test('forget() and healed() are remembered', () => {
+test('forget() and healed() persist across restarts', () => {
   const clock = new TestClock();
   const disk = testDisk(clock);
   const first = openTestJournal(disk, clock);
@@ -239,7 +239,10 @@ test('forget() and healed() are remembered', () => {
   first.journal.close();
   const second = openTestJournal(disk, clock);
   assert.deepEqual([...second.groups.keys()], [1, 2]);
-  assert.match(second.groups.get(1)?.recovering ?? '', /entry 9 was committed, 2 is the last/);
+  assert.match(
+    second.groups.get(1)?.recovering ?? '',
+    /entry 9 was committed, but the log ends at 2/,
+  );
   second.journal.append(1, writeOf({ entries: entriesFrom(3, 7) }), () => {});
   second.journal.healed(1, () => {});
   second.journal.close();
@@ -273,7 +276,7 @@ for (const sync of ['inline', 'background'] as const) {
   });
 }
 
-test('L3: every write, sync and rename that fails stops the journal or leaves it whole', () => {
+test('L3: a failed write, sync or rename either stops the journal or leaves it intact', () => {
   for (const operation of ['write', 'sync', 'rename', 'sync-directory', 'remove'] as const) {
     for (let nth = 1; nth < 12; nth++) {
       const clock = new TestClock();
@@ -309,7 +312,7 @@ test('L3: every write, sync and rename that fails stops the journal or leaves it
   }
 });
 
-test('L4: frames that only the page cache had are made durable before they are reported', () => {
+test('L4: frames found only in the page cache are made durable before they are used', () => {
   const clock = new TestClock();
   const disk = testDisk(clock);
   const { journal } = openTestJournal(disk, clock, { sync: 'background', segmentBytes: 65536 });
@@ -324,7 +327,7 @@ test('L4: frames that only the page cache had are made durable before they are r
   assert.equal(openTestJournal(disk, new TestClock()).groups.get(1)?.entries.length, 3);
 });
 
-test('L6: a full disk is told while spares are left, and stops the journal after the last', () => {
+test('L6: a full disk is reported early and stops the journal when spares run out', () => {
   const clock = new TestClock();
   const disk = testDisk(clock);
   const { journal, fatal, space } = openTestJournal(disk, clock, { spares: 2 });
@@ -349,7 +352,7 @@ test('L6: a full disk is told while spares are left, and stops the journal after
   assert.equal(found?.entries.length, acknowledged);
 });
 
-test('L6: room on the disk is noticed by itself', () => {
+test('L6: freed disk space is detected automatically', () => {
   const clock = new TestClock();
   const disk = testDisk(clock);
   const { journal, fatal, space } = openTestJournal(disk, clock);
@@ -365,7 +368,7 @@ test('L6: room on the disk is noticed by itself', () => {
   assert.deepEqual(fatal, []);
 });
 
-test('L7: a log replaced from its first entry, and a longer one by a shorter, come back', () => {
+test('L7: a log is restored after it was fully overwritten or shortened', () => {
   const clock = new TestClock();
   const disk = testDisk(clock);
   const { journal } = openTestJournal(disk, clock);
@@ -388,7 +391,7 @@ test('L7: a log replaced from its first entry, and a longer one by a shorter, co
   assert.equal(found && describeGroup(found), describeGroup(model));
 });
 
-test('L8, L9: a flush group put at another place or another segment is not taken for one', () => {
+test('L8, L9: a flush group copied to another offset or segment is invalid', () => {
   const clock = new TestClock();
   const disk = testDisk(clock);
   const { journal } = openTestJournal(disk, clock);
@@ -410,7 +413,7 @@ test('L8, L9: a flush group put at another place or another segment is not taken
   assert.equal(opened.groups.get(1)?.entries.length, 3);
 });
 
-test('L10: meta: one bad copy is overlooked, two are refused, a newer format is refused', () => {
+test('L10: one damaged meta slot is tolerated; two, or a newer format, are rejected', () => {
   const clock = new TestClock();
   const disk = testDisk(clock);
   const { journal } = openTestJournal(disk, clock);

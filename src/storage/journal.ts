@@ -1,15 +1,14 @@
 /**
- * The journal: one sequence of frames on disk for all groups of a node. What must hold:
+ * The journal is a single sequence of frames on disk, shared by all groups of a node. Invariants:
  *
- * - What `done` stands for is durable, and so is everything appended before it.
- * - A sector with acknowledged bytes is never written again: flush groups end at a sector.
- * - At most one sync is under way, and nothing is written beside it: a valid frame proves that
- *   every earlier flush group was durable, which is what recovery rests on.
- * - After any error of a write or sync nothing is acknowledged and nothing is synced again: the
- *   next sync may report success with the data lost (fsyncgate, LWN 752063). The owner stops the
- *   node.
+ * - When a write's `done` is called, that write and all earlier ones are durable.
+ * - A sector with acknowledged bytes is never rewritten: flush groups end on a sector boundary.
+ * - At most one sync runs at a time, and nothing is written during it. So a valid frame proves that
+ *   every earlier flush group was durable. Recovery relies on this.
+ * - After a failed write or sync, nothing is acknowledged or synced again, because the next sync
+ *   may report success although the data is lost (fsyncgate, LWN 752063). The owner stops the node.
  *
- * Formats: docs/formats.md. Reasons: DESIGN.md beside this file.
+ * See docs/formats.md for the formats and DESIGN.md in this directory for the rationale.
  */
 import type { Timer } from '../base/clock.ts';
 import { QuorliteError } from '../base/errors.ts';
@@ -31,16 +30,16 @@ import { type Identity, type OpenSegment, SEGMENT_HEADER_BYTES } from './segment
 import type { Spares } from './spares.ts';
 import { SyncPolicy } from './sync-policy.ts';
 
-/** For who asks how a node under load syncs. */
+/** The batch size that `status` assumes when it reports the sync mode under load. */
 const MANY_ENTRIES = 64;
 
-/** How long the journal is idle before it says so on disk. */
+/** Idle time after which the journal writes a durable mark frame. */
 const IDLE_MS = 20;
 
 export { JOURNAL_DEFAULTS } from './journal-options.ts';
 export type { JournalOptions, JournalStatus } from './journal-options.ts';
 
-/** What goes to disk with one sync. */
+/** A batch of changes made durable by one sync. */
 interface Flush {
   readonly changes: Change[];
   readonly dones: (() => void)[];
@@ -49,7 +48,7 @@ interface Flush {
 
 /** The journal of a node. Not reentrant from `onFatal`; `done` callbacks may append and flush. */
 export class Journal {
-  /** How long syncs took, on the thread and off it. */
+  /** Durations of both inline and background syncs. */
   readonly syncs: Histogram = new Histogram();
   readonly #options: JournalOptions;
   readonly #ledger: Ledger;
@@ -58,7 +57,7 @@ export class Journal {
   readonly #retirement: Retirement;
   readonly #policy: SyncPolicy;
   readonly #writer = new FrameWriter();
-  /** Checkpoints and marks: frames that go beside what `append` collects. */
+  /** Encodes checkpoints and durable marks, separately from the frames that `append` collects. */
   readonly #ownWriter = new FrameWriter();
 
   #identity: Identity;
@@ -77,7 +76,7 @@ export class Journal {
   #busy = false;
   #wanted = false;
   #closing = false;
-  /** A mark moved or a segment was begun: segments may be free now. */
+  /** Set after a compaction or a segment switch: check whether old segments can be deleted. */
   #collect = true;
   #metaStale = false;
 
@@ -106,11 +105,11 @@ export class Journal {
   }
 
   /**
-   * Opens or creates the journal and recovers what it holds. On return everything reported is
-   * durable in a segment that was not open at a crash.
+   * Opens or creates the journal and recovers its contents. All returned state is durable, and new
+   * writes go to a new segment.
    *
-   * @throws {QuorliteError} `corrupt` when the files cannot be judged, `wrong-version`,
-   *   `wrong-incarnation`, `disk`, `disk-full`
+   * @throws {QuorliteError} `corrupt` if the files are too damaged to recover, `wrong-version`,
+   * `wrong-incarnation`, `disk`, `disk-full`
    */
   static open(options: JournalOptions): {
     readonly journal: Journal;
@@ -133,8 +132,8 @@ export class Journal {
   }
 
   /**
-   * Takes a write; `done` is called once it and everything before it is durable, during a later
-   * `flush` or on a later turn. Nothing is written before `flush`.
+   * Buffers a write until the next `flush`. `done` is called, during or after that flush, once this
+   * write and all earlier ones are durable.
    */
   append(group: GroupId, write: Write, done: () => void): void {
     if (this.#state !== 'open') return;
@@ -143,34 +142,32 @@ export class Journal {
     this.#pending.dones.push(done);
   }
 
-  /**
-   * Writes down that the group holds everything it ever acknowledged: it is no longer recovering.
-   */
+  /** Records that the group has all its acknowledged entries again and is no longer recovering. */
   healed(group: GroupId, done: () => void): void {
     this.#appendChange({ kind: 'recovering', group, reason: null }, done);
   }
 
-  /** Writes down that acknowledged entries of the group may be missing here, until it is healed. */
+  /** Records that the group may have lost acknowledged entries. `healed` clears this. */
   damaged(group: GroupId, reason: string, done: () => void): void {
     this.#appendChange({ kind: 'recovering', group, reason }, done);
   }
 
-  /** Writes down that the group is gone from this node; its entries can go. */
+  /** Records that the group was removed from this node, so its entries can be deleted. */
   forget(group: GroupId, done: () => void): void {
     this.#appendChange({ kind: 'forgotten', group }, done);
   }
 
   /**
-   * One write and one sync for everything appended. On the thread, `done`s are called before it
-   * returns; off it, one sync is under way, and what is appended meanwhile follows by itself.
-   * Called from a `done`, it only asks for another round.
+   * Writes and syncs all appended data as one batch. With an inline sync, the `done` callbacks run
+   * before this returns. With a background sync, data appended meanwhile is flushed automatically
+   * afterwards. A call from a `done` callback only schedules another flush.
    */
   flush(): void {
     this.#wanted = true;
     if (!this.#busy) this.#run();
   }
 
-  /** Segments made from now on, and meta, name the cluster. */
+  /** Sets the cluster id written to the meta file and to new segments. */
   setCluster(cluster: ClusterId): void {
     this.#identity = { ...this.#identity, cluster };
     this.#spares.setIdentity(this.#identity);
@@ -193,8 +190,8 @@ export class Journal {
   }
 
   /**
-   * Flushes, says on disk that everything is durable, and closes the files. While a sync is under
-   * way it only closes: what was not acknowledged by then never is.
+   * Flushes, writes a durable mark, and closes the files. If a sync is in progress, it only closes
+   * the files, and pending writes are never acknowledged.
    */
   close(): void {
     if (this.#state === 'open' && !this.#busy) this.#finish();
@@ -223,7 +220,7 @@ export class Journal {
     this.#busy = false;
   }
 
-  /** False when a sync went off the thread: `#run` goes on when it is over. */
+  /** Flushes one batch. Returns false if it started a background sync, which resumes `#run`. */
   #flushOnce(): boolean {
     const flush = this.#pending;
     if (flush.dones.length === 0 && this.#writer.frames === 0) return true;
@@ -259,7 +256,7 @@ export class Journal {
     return true;
   }
 
-  /** Writes what was collected, in a new segment when it does not fit. */
+  /** Writes the buffered frames, starting a new segment if they do not fit. */
   #write(): void {
     const writer = this.#writer;
     if (this.#tail + writer.sealedBytes > this.#active.bytes) this.#roll(writer.sealedBytes);
@@ -284,7 +281,7 @@ export class Journal {
     writer.reset();
   }
 
-  /** Begins the next segment, with a checkpoint; it becomes durable with what follows it. */
+  /** Starts the next segment with a checkpoint, which is synced together with the next frames. */
   #roll(bytes: number): void {
     this.#settleMark();
     const checkpoint = {
@@ -307,7 +304,7 @@ export class Journal {
     this.#metaStale = true;
   }
 
-  /** A mark that was written when idle is synced before its segment is left. */
+  /** Syncs a durable mark that was written while idle, before its segment is closed. */
   #settleMark(): void {
     if (this.#unsyncedFrom === null) return;
     this.#active.file.sync();
@@ -358,12 +355,12 @@ export class Journal {
 
   #resume(flush: Flush): void {
     this.#acknowledge(flush);
-    // What came meanwhile goes next, asked for or not.
+    // Flush any writes appended during the sync, even if `flush` was not called.
     if (this.#pending.dones.length > 0) this.#wanted = true;
     this.#run();
   }
 
-  /** A sync is over: everything written before it is durable. */
+  /** Records that a sync has finished and all frames written so far are durable. */
   #durable(flush: Flush): void {
     this.#durableSeq = this.#lastSeq;
     this.#unsyncedFrom = null;
@@ -402,7 +399,7 @@ export class Journal {
   #acknowledge(flush: Flush): void {
     this.#activity++;
     for (const done of flush.dones) done();
-    // Moving entries asks for the next flush: a segment per write that came from outside, no more.
+    // Copying entries triggers another flush, so copy at most one segment per external write.
     if (this.#collect) this.#collectSegments(flush.dones.length > 0);
     if (this.#idleTimer === null) this.#watchIdle();
   }
@@ -417,10 +414,10 @@ export class Journal {
     });
   }
 
-  /** Removes segments that nobody needs, oldest first, and moves along what pins too many. */
+  /** Deletes unneeded segments, oldest first, and copies old entries forward if too many remain. */
   #collectSegments(mayMove: boolean): void {
     if (this.#state !== 'open') return;
-    // What must not move now is looked at again after the next flush.
+    // If copying is not allowed now, check again after the next flush.
     this.#collect = !mayMove;
     const ledger = this.#ledger;
     for (const seq of ledger.segments) {
@@ -452,8 +449,8 @@ export class Journal {
   }
 
   /**
-   * Says on disk that everything so far is durable. It needs no sync of its own: lost, it only
-   * makes the verdict on the last flush group less sure.
+   * Writes a mark that records that all earlier frames are durable. It is not synced: if it is
+   * lost, recovery is only less certain when it classifies damage in the last flush group.
    */
   #markDurable(): void {
     const writer = this.#ownWriter;

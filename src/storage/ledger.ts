@@ -1,7 +1,7 @@
 /**
- * What the journal knows of its own contents: for each group what a checkpoint says, and for each
- * segment which entries live in it. Changes only by what is durable (or was read back), so that a
- * checkpoint and the removal of a segment can be decided from it at any time.
+ * The ledger is the journal's in-memory index: the checkpoint state of each group, and the entry
+ * ranges in each segment. It reflects only durable or replayed changes, so it can be used at any
+ * time to write a checkpoint or to decide whether a segment can be deleted.
  */
 import { must } from '../base/assert.ts';
 import type { GroupId } from '../base/ids.ts';
@@ -9,7 +9,7 @@ import type { SnapshotMark } from '../raft/effects.ts';
 import type { HardState, Index } from '../raft/entry.ts';
 import type { GroupSummary } from './record.ts';
 
-/** Something a write changed, to be entered once it is durable. */
+/** A change made by a write. It is applied to the ledger once the write is durable. */
 export type Change =
   | {
       readonly kind: 'entries';
@@ -20,7 +20,7 @@ export type Change =
       readonly commit: Index;
     }
   | {
-      /** Repeated from an older segment, which needs them no longer. */
+      /** Entries copied forward from an older segment. */
       readonly kind: 'copied';
       readonly group: GroupId;
       readonly first: Index;
@@ -68,7 +68,7 @@ export interface LiveRange {
 /** The journal's table of contents. */
 export class Ledger {
   readonly #groups = new Map<GroupId, GroupLedger>();
-  /** In order of their numbers. */
+  /** Keyed by segment number, in ascending order. */
   readonly #segments = new Map<number, SegmentLedger>();
 
   /** Numbers of all segments, oldest first. */
@@ -83,7 +83,7 @@ export class Ledger {
     return bytes;
   }
 
-  /** Bytes of entries that no mark covers; an upper bound. */
+  /** An upper bound on the size of the entries that are not compacted yet. */
   get liveBytes(): number {
     let bytes = 0;
     for (const { ranges } of this.#segments.values()) {
@@ -95,18 +95,18 @@ export class Ledger {
     return bytes;
   }
 
-  /** A segment of `bytes` in all; keeps what is known to live in it. */
+  /** Registers a segment of size `bytes`, keeping any entry ranges already recorded for it. */
   addSegment(seq: number, bytes: number): void {
     const { ranges = new Map<GroupId, Range[]>(), end = 0 } = this.#segments.get(seq) ?? {};
     this.#segments.set(seq, { bytes, ranges, end });
   }
 
-  /** The last frame of a segment that counts; what is behind it is void or damaged. */
+  /** Sets the sequence number of a segment's last valid frame. Later frames are ignored. */
   setEnd(seq: number, end: number): void {
     this.#segments.set(seq, { ...this.#segment(seq), end });
   }
 
-  /** The last frame that counts. */
+  /** Returns the sequence number of a segment's last valid frame. */
   endOf(seq: number): number {
     return this.#segment(seq).end;
   }
@@ -119,24 +119,24 @@ export class Ledger {
     return this.#groups.has(group);
   }
 
-  /** Every group as a checkpoint tells it, by number. */
+  /** Returns the checkpoint state of every group, sorted by group id. */
   summaries(): GroupSummary[] {
     const groups = [...this.#groups.keys()].sort((left, right) => left - right);
     return groups.map((group) => this.summary(group));
   }
 
-  /** One group as a checkpoint tells it. */
+  /** Returns the checkpoint state of one group. */
   summary(group: GroupId): GroupSummary {
     return { group, ...this.#group(group) };
   }
 
-  /** What a checkpoint at the start of the oldest segment says. */
+  /** Replaces a group's state with the state read from a checkpoint. */
   adopt(summary: GroupSummary): void {
     const { group, ...rest } = summary;
     this.#groups.set(group, { ...rest });
   }
 
-  /** Enters a change whose frames are in `segment`. */
+  /** Applies a change whose frames are stored in `segment`. */
   apply(change: Change, segment: number): void {
     switch (change.kind) {
       case 'entries':
@@ -172,7 +172,7 @@ export class Ledger {
     }
   }
 
-  /** What a segment holds that no mark covers and nothing replaced; empty when it can go. */
+  /** Returns the entry ranges in a segment that are neither compacted nor overwritten. */
   live(segment: number): LiveRange[] {
     const live: LiveRange[] = [];
     const { ranges } = this.#segment(segment);
@@ -185,7 +185,7 @@ export class Ledger {
     return live;
   }
 
-  /** Whether a segment holds nothing that is needed. */
+  /** Whether a segment has no live entries and can be deleted. */
   isFree(segment: number): boolean {
     return this.live(segment).length === 0;
   }
@@ -212,7 +212,7 @@ export class Ledger {
     } else list.push({ first, last, bytes });
   }
 
-  /** Drops what is at `first` and after. */
+  /** Removes the group's entries from `first` onward from the ranges of all segments. */
   #cut(group: GroupId, first: Index): void {
     for (const { ranges } of this.#segments.values()) {
       const list = ranges.get(group);
@@ -236,7 +236,7 @@ export class Ledger {
     if (commit > state.commit) state.commit = commit;
   }
 
-  /** First index that the group's mark does not cover; nothing of an unknown group is needed. */
+  /** Returns the group's first uncompacted index, or Infinity if the group is unknown. */
   #start(group: GroupId): Index {
     const state = this.#groups.get(group);
     return state === undefined ? Number.POSITIVE_INFINITY : (state.mark?.index ?? 0) + 1;

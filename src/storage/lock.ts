@@ -3,7 +3,7 @@ import { DatabaseSync } from 'node:sqlite';
 
 import { messageOf, QuorliteError } from '../base/errors.ts';
 
-/** A data directory that belongs to this process until it is closed or the process dies. */
+/** An exclusive lock on a data directory, held until it is closed or the process exits. */
 export class DirectoryLock {
   readonly #database: DatabaseSync;
 
@@ -13,9 +13,9 @@ export class DirectoryLock {
   }
 
   /**
-   * Takes the lock: a write transaction on the SQLite file `path` that never ends. Node has no
-   * flock; SQLite's lock is the kernel's, so it goes with the process however that dies, and no
-   * stale file has to be judged. Others can still read who holds it.
+   * Acquires the lock by keeping a write transaction open on the SQLite file `path`. Node has no
+   * flock, but SQLite uses kernel locks, which are released when the process dies, so the lock
+   * cannot go stale. Other processes can still read the holder's process id from the file.
    *
    * @throws {QuorliteError} `locked` naming the process that holds it, `disk`
    */
@@ -24,8 +24,8 @@ export class DirectoryLock {
       return DirectoryLock.#take(path);
     } catch (error) {
       if (!isTorn(path, error)) throw error;
-      // A crash left pieces of it, since nothing ever syncs it. Whoever took it meanwhile holds the
-      // file, whatever is in it, and keeps it.
+      // The file is never synced, so a crash can leave it half written. Truncating is safe: if
+      // another process has locked the file meanwhile, it keeps the lock.
       truncateSync(path);
       return DirectoryLock.#take(path);
     }
@@ -34,7 +34,7 @@ export class DirectoryLock {
   static #take(path: string): DirectoryLock {
     const database = openDatabase(path);
     try {
-      // In memory: a rollback journal beside the lock would have to be explained.
+      // Keep the rollback journal in memory, to avoid an extra file in the data directory.
       database.exec('PRAGMA journal_mode=MEMORY; PRAGMA synchronous=OFF');
       database.exec('BEGIN IMMEDIATE');
       database.exec(`PRAGMA user_version=${process.pid}`);
@@ -59,7 +59,7 @@ export class DirectoryLock {
 /** SQLITE_CORRUPT and SQLITE_NOTADB. */
 const UNREADABLE: ReadonlySet<unknown> = new Set([11, 26]);
 
-/** Whether this was a lock of ours, or the beginning of one that never reached the disk. */
+/** Whether `error` was caused by a half-written lock file, rather than by an unrelated file. */
 function isTorn(path: string, error: unknown): boolean {
   const cause = error instanceof Error ? error.cause : null;
   if (!(cause instanceof Error && 'errcode' in cause && UNREADABLE.has(cause.errcode)))
@@ -92,7 +92,7 @@ function lockFailure(path: string, database: DatabaseSync, cause: unknown): Quor
 function unusable(path: string, cause: unknown): QuorliteError {
   const why = messageOf(cause);
   const isForbidden = /readonly|unable to open/i.test(why);
-  const hint = isForbidden ? '. May this user write there? Start it as the owner of the files' : '';
+  const hint = isForbidden ? '. Check write permissions, or run as the owner of the files' : '';
   return new QuorliteError('disk', `Cannot lock ${path}: ${why}${hint}`, { cause });
 }
 
@@ -102,7 +102,7 @@ function holder(database: DatabaseSync): number | null {
     const pid = row?.['user_version'];
     return typeof pid === 'number' && pid > 0 ? pid : null;
   } catch {
-    // The holder is just writing its number: then it is not told.
+    // The holder is still writing its process id, so report it as unknown.
     return null;
   }
 }

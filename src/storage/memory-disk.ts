@@ -4,7 +4,7 @@ import type { Disk, DiskFile, SyncDone } from './disk.ts';
 import { SECTOR_BYTES } from './frame.ts';
 import { MemoryFile } from './memory-file.ts';
 
-/** A call that a fault may strike. */
+/** A disk call into which a fault can be injected. */
 export interface DiskCall {
   readonly operation:
     | 'open'
@@ -17,18 +17,18 @@ export interface DiskCall {
     | 'make-directory'
     | 'sync-directory';
   readonly path: string;
-  /** Calls that change something, or sync, before this one. */
+  /** The number of earlier calls that modified or synced the disk. */
   readonly number: number;
 }
 
 /**
- * How a call fails: with nothing done, except that a failed sync also drops what it was to make
- * durable, and that a short write leaves its beginning. `killed` is the death of the process just
- * before the call: let all later calls fail the same way, then `kill` or `crash`.
+ * An injected failure. The call has no effect, except that a failed sync drops the unsynced data
+ * and a short write stores its first `wroteBytes` bytes. `killed` simulates the process dying just
+ * before the call: fail all later calls the same way, then call `kill` or `crash`.
  */
 export type DiskFault = 'disk' | 'disk-full' | 'killed' | { readonly wroteBytes: number };
 
-/** Something a crash may lose. */
+/** An unsynced change that a crash may lose. */
 export type Volatile =
   | { readonly kind: 'sector'; readonly path: string; readonly offset: number }
   /** A creation, rename or removal; when one is lost, so are later ones in that directory. */
@@ -40,22 +40,22 @@ interface PendingName {
   readonly apply: (names: Map<string, MemoryFile>) => void;
 }
 
-/** How an in-memory disk behaves. */
+/** Options of `MemoryDisk`. */
 export interface MemoryDiskOptions {
-  /** Runs on a later turn: where `syncSoon` reports. */
+  /** Schedules a function for a later event loop turn. Used to complete background syncs. */
   readonly later: (run: () => void) => void;
-  /** Bytes that files may take together. */
+  /** Maximum total size of all files. */
   readonly capacityBytes: number;
 }
 
 /**
- * The Disk port in memory, with two images: what the operating system shows, and what would be left
- * after a power cut. A write reaches the second with a sync of the file, a name with a sync of its
- * directory; `crash` decides per sector and per name what else made it. Directories are durable at
- * once.
+ * An in-memory `Disk` with two images: the visible state, and the durable state that survives a
+ * power failure. Writes become durable when the file is synced, and file names when the directory
+ * is synced. `crash` decides which unsynced sectors and names survive. Directories are durable as
+ * soon as they are created.
  */
 export class MemoryDisk implements Disk {
-  /** Strikes calls; null lets all succeed. */
+  /** Chooses the fault to inject into each call. If null, no faults are injected. */
   fault: ((call: DiskCall) => DiskFault | null) | null = null;
   capacityBytes: number;
   readonly #later: (run: () => void) => void;
@@ -64,7 +64,7 @@ export class MemoryDisk implements Disk {
   readonly #directories = new Set<string>(['/', '.']);
   #pendingNames: PendingName[] = [];
   #calls = 0;
-  /** Raised by a crash: handles of the time before are dead. */
+  /** Incremented by each crash or kill, which invalidates all open file handles. */
   #epoch = 0;
 
   constructor(options: Partial<MemoryDiskOptions> = {}) {
@@ -149,7 +149,7 @@ export class MemoryDisk implements Disk {
     return Math.max(0, this.capacityBytes - this.#used());
   }
 
-  /** The power fails: what was not synced is kept or lost piece by piece; files are closed. */
+  /** Simulates a power failure. `loses` decides which unsynced changes are lost. */
   crash(loses: (what: Volatile) => boolean): void {
     this.#epoch++;
     const blocked = new Set<string>();
@@ -165,19 +165,17 @@ export class MemoryDisk implements Disk {
     }
   }
 
-  /**
-   * The process dies, the machine does not: files are closed, nothing is lost, nothing is synced.
-   */
+  /** Simulates killing the process: files are closed, and unsynced data stays in the cache. */
   kill(): void {
     this.#epoch++;
   }
 
-  /** Changes a stored byte, in both images. */
+  /** Corrupts a byte by XORing it with `mask`, in both the visible and the durable image. */
   flip(path: string, offset: number, mask: number): void {
     this.#file(path, 'damage').flip(offset, mask);
   }
 
-  /** Puts `bytes` in place of a file's, durably: a restored backup, a cut file. */
+  /** Durably replaces a file's contents, to simulate a restored backup or a truncated file. */
   replace(path: string, bytes: Uint8Array): void {
     this.#parent(path);
     const file = new MemoryFile();
@@ -192,7 +190,7 @@ export class MemoryDisk implements Disk {
     return [...this.#names.keys()].sort();
   }
 
-  /** An independent disk with the same two images. Pending names become durable on the copy. */
+  /** Returns an independent copy of this disk. Unsynced file names are durable in the copy. */
   fork(): MemoryDisk {
     const copy = new MemoryDisk({ later: this.#later, capacityBytes: this.capacityBytes });
     for (const directory of this.#directories) copy.#directories.add(directory);
@@ -204,9 +202,7 @@ export class MemoryDisk implements Disk {
     return copy;
   }
 
-  /**
-   * For file handles: counts a call and throws when a fault strikes it. `onFault` is told first.
-   */
+  /** For file handles: counts a call and, if a fault is injected, calls `onFault` and throws. */
   strike(
     operation: DiskCall['operation'],
     path: string,
@@ -223,7 +219,7 @@ export class MemoryDisk implements Disk {
     throw new QuorliteError(full ? 'disk-full' : 'disk', `Cannot ${operation} ${path}: ${why}`);
   }
 
-  /** For file handles: room for `more` bytes. */
+  /** For file handles: throws `disk-full` unless `more` additional bytes fit. */
   claim(path: string, more: number): void {
     if (more > 0 && this.#used() + more > this.capacityBytes) {
       throw new QuorliteError('disk-full', `Cannot extend ${path}: no space is left`);
@@ -334,7 +330,7 @@ class MemoryHandle implements DiskFile {
 
   #sync(file: MemoryFile, issued = file.pending()): void {
     this.#disk.strike('sync', this.#path, (fault) => {
-      // The kernel reports it once and takes the pages for clean (fsyncgate).
+      // Like Linux, report the error once and mark the dirty pages as clean (fsyncgate).
       if (fault !== 'killed') file.drop();
     });
     file.sync(issued);

@@ -1,9 +1,9 @@
 import { SECTOR_BYTES } from './frame.ts';
 
-/** Sectors that were written and are not durable, as of some moment. */
+/** The numbers of the sectors that have been written but not synced. */
 export type PendingSectors = ReadonlySet<number>;
 
-/** A file with two images: as read now, and as a power cut would leave it. */
+/** An in-memory file that tracks its visible and its durable contents separately. */
 export class MemoryFile {
   #bytes = new Uint8Array(0);
   #size = 0;
@@ -36,24 +36,24 @@ export class MemoryFile {
     }
   }
 
-  /** What a sync that starts now will make durable. */
+  /** Returns the sectors that a sync started now would make durable. */
   pending(): PendingSectors {
     return new Set(this.#dirty);
   }
 
-  /** Makes sectors durable, and the size. */
+  /** Makes the given sectors and the file size durable. */
   sync(sectors: PendingSectors = this.pending()): void {
     for (const sector of sectors) this.#keep(sector);
     this.#durableSize = this.#size;
     this.#durable = grown(this.#durable, this.#size);
   }
 
-  /** Forgets that sectors are to be made durable, as a failed sync does. */
+  /** Marks dirty sectors as clean without making them durable, as a failed sync does. */
   drop(): void {
     this.#dirty.clear();
   }
 
-  /** Keeps or loses each sector that is not durable; what was dropped is lost. */
+  /** Simulates a power failure. `loses` picks the dirty sectors to lose; dropped ones are lost. */
   crash(loses: (sector: number) => boolean): void {
     for (const sector of this.pending()) {
       if (loses(sector)) continue;

@@ -1,10 +1,9 @@
 /**
- * `meta`: what must not be lost even when the newest frames are damaged. Two slots of 4 KiB,
- * written in turn, so that one is always whole; the valid one with the higher version counts.
+ * The `meta` file holds state that must survive damage to the newest journal frames. Its two 4 KiB
+ * slots are written alternately, so one is always intact. The newest valid slot is used.
  *
- * A slot is written and synced after the journal's frame of a new term or vote and before anything
- * is answered in that term (protocol.md 2.8): a node whose journal is damaged still never goes back
- * to an older term.
+ * A slot is written and synced after the journal frame for a new term or vote, and before the node
+ * responds in that term (protocol.md 2.8). So a damaged journal never makes the term go backwards.
  */
 import { ByteReader, ByteWriter, equalBytes } from '../base/bytes.ts';
 import { QuorliteError } from '../base/errors.ts';
@@ -16,9 +15,9 @@ import { parentOf } from './replace-file.ts';
 import { RESTORE_OR_REJOIN } from './report.ts';
 import { checkIdentity, type Identity } from './segment.ts';
 
-/** A slot; the file has two. */
+/** Size of each of the two slots in the meta file. */
 export const META_SLOT_BYTES = 4096;
-/** Format of a slot. */
+/** Format version of a meta slot. */
 export const META_VERSION = 1;
 
 const MAGIC = Uint8Array.from([0x71, 0x75, 0x6f, 0x72, 0x6c, 0x6d, 0x65, 0x74]); // quorlmet
@@ -30,28 +29,28 @@ export interface MetaGroup {
   readonly hardState: HardState;
 }
 
-/** What a slot says. */
+/** The contents of a meta slot. */
 export interface Meta {
-  /** +1 with each slot written. */
+  /** Incremented each time a slot is written. */
   readonly version: number;
   readonly identity: Identity;
-  /** Newest segment that has frames: it must exist. */
+  /** Number of the newest segment with frames. Recovery fails if that segment is missing. */
   readonly segment: number;
   /** Every frame up to this one was durable. */
   readonly durableSeq: number;
   readonly groups: readonly MetaGroup[];
-  /** False when there was no room for all groups (about a hundred fit): the first are here. */
+  /** False if not all groups fit in the slot; `groups` then holds only the first ones. */
   readonly complete: boolean;
 }
 
-/** A slot as it stands, or why it does not count. */
+/** A decoded slot, or the reason why it cannot be used. */
 export type Slot =
   | { readonly kind: 'valid'; readonly meta: Meta }
   | { readonly kind: 'empty' }
   | { readonly kind: 'damaged' }
   | { readonly kind: 'newer'; readonly format: number };
 
-/** The file `meta`. */
+/** Reads and writes the `meta` file. */
 export class MetaFile {
   readonly #file: DiskFile;
   #meta: Meta;
@@ -65,12 +64,12 @@ export class MetaFile {
     this.damagedSlots = damagedSlots;
   }
 
-  /** What was written last. */
+  /** The contents of the most recently written slot. */
   get meta(): Meta {
     return this.#meta;
   }
 
-  /** Makes the file of a new data directory, durable. */
+  /** Creates and syncs the meta file of a new data directory. */
   static create(disk: Disk, path: string, identity: Identity): MetaFile {
     const temporary = `${path}.tmp`;
     if (disk.exists(temporary)) disk.remove(temporary);
@@ -83,7 +82,7 @@ export class MetaFile {
       groups: [],
       complete: true,
     };
-    // The second half of the file comes into being with the first write to it.
+    // Allocate both slots by filling them with zeros.
     file.write(new Uint8Array(META_SLOT_BYTES), META_SLOT_BYTES);
     file.write(new Uint8Array(META_SLOT_BYTES), 0);
     const created = new MetaFile(file, meta, 0);
@@ -95,13 +94,13 @@ export class MetaFile {
   }
 
   /**
-   * Reads the file, checks whose it is, and makes what it read durable. A process that was killed
-   * may have left the newest slot in the page cache: if the other one were written then, a power
-   * loss could tear both. It is written again because a sync may have failed before, and the next
-   * one would tell nothing. Where it was durable, the same bytes in the same place cannot harm it.
+   * Reads the file, checks its owner, and makes the newest slot durable. A killed process may have
+   * left that slot only in the page cache; writing the other slot could then let a power failure
+   * tear both. The slot is rewritten first, because after a failed sync another sync alone proves
+   * nothing. Rewriting identical bytes cannot damage a slot that was already durable.
    *
-   * @throws {QuorliteError} `corrupt` when neither slot counts, `wrong-version`,
-   *   `wrong-incarnation`
+   * @throws {QuorliteError} `corrupt` if neither slot is valid, `wrong-version`,
+   * `wrong-incarnation`
    */
   static open(disk: Disk, path: string, identity: Identity): MetaFile {
     const bytes = disk.readAll(path);
@@ -142,7 +141,7 @@ export class MetaFile {
     return new MetaFile(file, meta, damaged);
   }
 
-  /** Writes the next slot; it counts once it was synced. Slots are never written before that. */
+  /** Writes the next slot. The caller must sync it before calling `save` again. */
   save(fields: Pick<Meta, 'identity' | 'segment' | 'durableSeq' | 'groups'>): void {
     this.#write({ ...fields, version: this.#meta.version + 1, complete: true });
   }
@@ -171,9 +170,9 @@ function slotOffset(version: number): number {
   return (version % 2) * META_SLOT_BYTES;
 }
 
-/** A slot's bytes, with as many groups as fit. */
+/** Encodes a slot with as many groups as fit. */
 export function encodeSlot(meta: Meta): { readonly bytes: Uint8Array; readonly groups: number } {
-  // Few names, many groups: a vote is the number of a name.
+  // Many groups vote for the same few nodes, so a vote is stored as an index into `names`.
   const names: string[] = [];
   const list = new ByteWriter(META_SLOT_BYTES);
   const nameBytes = new ByteWriter(META_SLOT_BYTES);
@@ -183,7 +182,7 @@ export function encodeSlot(meta: Meta): { readonly bytes: Uint8Array; readonly g
     .text(meta.identity.node)
     .text(meta.identity.incarnation)
     .text(meta.identity.cluster ?? '');
-  // Flag, counts and checksum.
+  // Reserve space for the `complete` flag, the two counts and the checksum.
   const room = CRC_AT - head.length - 17;
   let groups = 0;
   for (const { group, hardState } of meta.groups) {

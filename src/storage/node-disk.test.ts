@@ -8,7 +8,7 @@ import { NodeDisk } from './node-disk.ts';
 
 const BYTES = 50_000_000;
 
-test('remove() frees the blocks of a large file, unless somebody has it open', async (t) => {
+test('remove() frees the blocks of a large file unless it is open', async (t) => {
   const directory = mkdtempSync(path.join(tmpdir(), 'quorlite-disk-'));
   t.after(() => {
     rmSync(directory, { recursive: true });
@@ -18,7 +18,7 @@ test('remove() frees the blocks of a large file, unless somebody has it open', a
   assert(used !== undefined && unused !== undefined);
   for (const file of [used, unused]) writeFileSync(file, Buffer.alloc(BYTES, 7));
   const reader = disk.open(used, 'existing');
-  // The disk does not know of this one.
+  // Open the file directly, so that `NodeDisk` does not know that it is open.
   const witness = openSync(unused, 'r');
   for (const file of [used, unused]) disk.remove(file);
   assert.deepEqual(disk.list(directory), []);

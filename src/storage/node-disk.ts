@@ -4,14 +4,12 @@ import { messageOf, QuorliteError } from '../base/errors.ts';
 import type { Disk, DiskFile, SyncDone } from './disk.ts';
 import { freeSlowly } from './free-slowly.ts';
 
-/** To free the blocks of a smaller file takes no time. */
+/** Files of at least this size are deleted gradually. Smaller ones are unlinked directly. */
 const LARGE_BYTES = 8_388_608;
 
-/**
- * The real disk: node:fs. Windows has no directory sync and loses nothing by it (NTFS journals).
- */
+/** A `Disk` backed by node:fs. Skips directory syncs on Windows, where NTFS journals metadata. */
 export class NodeDisk implements Disk {
-  /** Numbers of the files that are open here; one that is open twice has two. */
+  /** Inode numbers of the open files, one element per open handle. */
   readonly #open: number[] = [];
 
   open(path: string, mode: 'create' | 'existing'): DiskFile {
@@ -53,7 +51,7 @@ export class NodeDisk implements Disk {
       const found = fs.lstatSync(path);
       const isSmall = found.size < LARGE_BYTES || process.platform === 'win32';
       if (found.isDirectory()) fs.rmdirSync(path);
-      // A file that is open, or has another name, must keep its content.
+      // A file that is still open or has another hard link must not be truncated.
       else if (isSmall || found.nlink > 1 || this.#open.includes(found.ino)) fs.unlinkSync(path);
       else {
         const descriptor = fs.openSync(path, 'r+');
@@ -130,7 +128,7 @@ class NodeFile implements DiskFile {
     });
   }
 
-  // The hot path: no closure is made unless the write fails.
+  // This is the hot path, so it avoids the closure that `attempt` would need.
   write(bytes: Uint8Array, position: number): void {
     try {
       let total = 0;
@@ -167,10 +165,10 @@ class NodeFile implements DiskFile {
     this.#closeWhenIdle();
   }
 
-  // A descriptor closed under a running fdatasync may be another file's by the time it runs.
+  // Closes after pending syncs finish; otherwise they could run on a reused descriptor.
   #closeWhenIdle(): void {
     if (!this.#closed || this.#syncs > 0) return;
-    // Off the thread: closing the last handle of a large file that was removed frees its blocks.
+    // Close in the background: closing the last handle of a large unlinked file is slow.
     fs.close(this.#descriptor, () => {
       // Everything that must survive was synced before: nothing is lost if this fails.
     });

@@ -32,7 +32,7 @@ export interface OpenedJournal {
   readonly report: RecoveryReport;
 }
 
-/** Recovers a journal and starts a new segment with what it must begin with, durable on return. */
+/** Recovers a journal and starts a new, synced segment with a checkpoint and any repairs. */
 export function openJournal(options: JournalOptions): OpenedJournal {
   const { disk, directory, segmentBytes } = options;
   assert(
@@ -42,7 +42,7 @@ export function openJournal(options: JournalOptions): OpenedJournal {
   disk.makeDirectory(directory);
   const meta = openMeta(options);
   try {
-    // A process that was killed may have left names that only the cache of the system knows.
+    // A killed process may have left directory entries that are not durable yet.
     disk.syncDirectory(directory);
     const files = findSegments(disk, directory, options.identity);
     checkNewest(options, meta, files);
@@ -72,7 +72,7 @@ function openMeta({ disk, directory, metaPath, identity }: JournalOptions): Meta
   return MetaFile.create(disk, metaPath, identity);
 }
 
-/** Meta names the newest segment that was written to. */
+/** Throws if the newest segment recorded in the meta file is missing. */
 function checkNewest({ directory }: JournalOptions, meta: MetaFile, files: SegmentFiles): void {
   const { segment } = meta.meta;
   const newest = files.spares.at(-1) ?? files.used.at(-1);
@@ -151,8 +151,7 @@ function reportOf(
       file: metaPath,
       from: 0,
       to: 0,
-      message:
-        'one of two copies is damaged, by a crash while it was written or later; the other is used',
+      message: 'one of two copies is damaged, possibly by a crash; the intact copy is used',
       advice: '',
     });
   }

@@ -14,7 +14,7 @@ export interface SnapshotChunk {
   readonly crc: number;
 }
 
-/** A snapshot that is being received. Its length is the progress: it survives a restart. */
+/** A snapshot that is being received. After a restart, the transfer resumes at the file's end. */
 export class PartialSnapshot {
   readonly offer: SnapshotOffer;
   readonly path: string;
@@ -23,10 +23,10 @@ export class PartialSnapshot {
   #offset: number;
   #synced: number;
   #failure: QuorliteError | null = null;
-  /** Who waits for the sync that is under way; null: none is. */
+  /** Callbacks waiting for the current sync; null if no sync is in progress. */
   #waiting: (() => void)[] | null = null;
 
-  /** Continues the file at `path`, or begins it. */
+  /** Opens the partial file at `path` to resume a transfer, or creates it. */
   constructor(options: {
     readonly disk: Disk;
     readonly path: string;
@@ -57,14 +57,14 @@ export class PartialSnapshot {
     return this.#offset;
   }
 
-  /** Whether all bytes are there. */
+  /** Whether all bytes have been received. */
   get isFull(): boolean {
     return this.#offset === this.offer.size;
   }
 
   /**
-   * Takes a chunk and returns where the next must begin: `offset` again when this one did not fit
-   * there, was damaged or reached beyond the end; a sender goes on from what it is told.
+   * Appends a chunk and returns the offset at which the sender must continue. A chunk is ignored if
+   * it has the wrong offset or checksum, or extends beyond the end of the snapshot.
    *
    * @throws {QuorliteError} `disk`, `disk-full`
    */
@@ -89,19 +89,19 @@ export class PartialSnapshot {
     return this.#offset;
   }
 
-  /** Calls `done` when no sync of this file is under way, so that other writes get their turn. */
+  /** Calls `done` once this file is not being synced. Waiting avoids starving other writes. */
   whenSynced(done: () => void): void {
     if (this.#waiting === null) done();
     else this.#waiting.push(done);
   }
 
-  /** Keeps the file for another time. */
+  /** Closes the file but keeps it, so that the transfer can be resumed. */
   close(): void {
     this.#file?.close();
     this.#file = null;
   }
 
-  /** Gives up what was received. */
+  /** Closes and deletes the partial file. */
   discard(): void {
     this.close();
     if (this.#disk.exists(this.path)) this.#disk.remove(this.path);

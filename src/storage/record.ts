@@ -1,7 +1,6 @@
 /**
- * Payloads of frames, to the byte (docs/formats.md). Encoders write to the payload of a frame that
- * is being written; decoders get a payload whose checksum was right, so a payload that does not
- * decode was written by another version or by mistake, and is an error.
+ * Encoders and decoders for frame payloads (docs/formats.md). Decoders receive only payloads with a
+ * valid checksum, so a malformed payload indicates a version mismatch or a bug, and they throw.
  */
 import { assert } from '../base/assert.ts';
 import { ByteReader, type ByteWriter } from '../base/bytes.ts';
@@ -19,7 +18,7 @@ const HAS_VOTE = 1;
 const HAS_MARK = 2;
 const IS_RECOVERING = 4;
 
-/** What the journal remembers of a group beside its entries. */
+/** The state that the journal stores for a group, apart from its entries. */
 export interface GroupSummary {
   readonly group: GroupId;
   readonly hardState: HardState;
@@ -31,14 +30,14 @@ export interface GroupSummary {
   readonly recovering: string | null;
 }
 
-/** First frame of a segment: reading can start here. */
+/** The first frame of a segment. It holds the state needed to start replay there. */
 export interface Checkpoint {
   /**
-   * Frames of older segments count up to this frameSeq. Those between it and the checkpoint's own
-   * were not known durable at a restart and are repeated after the checkpoint.
+   * Sequence number of the last valid frame in older segments. Any frames between it and this
+   * checkpoint were not known to be durable at a restart, and are rewritten after the checkpoint.
    */
   readonly previousEnd: number;
-  /** The segment with that frame, 0 when there is none. Segments between it and this are void. */
+  /** The segment that holds frame `previousEnd`, or 0. Any segments in between are ignored. */
   readonly previousSegment: number;
   readonly groups: readonly GroupSummary[];
 }
@@ -49,14 +48,12 @@ export interface CommitHint {
   readonly commit: Index;
 }
 
-/** One entry; its index and term are in the frame's header. */
+/** Encodes one entry. Its index and term are stored in the frame header. */
 export function encodeEntry(out: ByteWriter, entry: Entry): void {
   out.u8(ENTRY_KINDS.indexOf(entry.kind)).blob(entry.data);
 }
 
-/**
- * The entries of an Entries frame and the commit index before them. `data` are views of `payload`.
- */
+/** Decodes the commit index and entries of a frame. Entry data are views into `payload`. */
 export function decodeEntries(
   payload: Uint8Array,
   header: { readonly first: Index; readonly term: number; readonly count: number },
@@ -73,13 +70,13 @@ export function decodeEntries(
   return { commit, entries };
 }
 
-/** The vote and the commit index; the term is in the header. */
+/** Encodes the vote and the commit index. The term is stored in the frame header. */
 export function encodeHardState(out: ByteWriter, vote: string | null, commit: Index): void {
   out.varint(commit).u8(vote === null ? 0 : HAS_VOTE);
   if (vote !== null) out.text(vote);
 }
 
-/** The other way; throws `corrupt` like every decoder here. */
+/** Decodes a hard state payload. Like all decoders here, throws `corrupt` if it is malformed. */
 export function decodeHardState(
   payload: Uint8Array,
   term: number,
@@ -91,12 +88,12 @@ export function decodeHardState(
   return { commit, hardState: { term, vote } };
 }
 
-/** The configuration at a mark; index and term are in the header. */
+/** Encodes a snapshot mark's configuration. Its index and term are stored in the frame header. */
 export function encodeMark(out: ByteWriter, mark: SnapshotMark): void {
   out.blob(encodeConfig(mark.config));
 }
 
-/** The other way. */
+/** Decodes a snapshot mark from a frame's payload and header. */
 export function decodeMark(
   payload: Uint8Array,
   header: { readonly first: Index; readonly term: number },
@@ -107,12 +104,12 @@ export function decodeMark(
   return { index: header.first, term: header.term, config };
 }
 
-/** Empty when the group is whole again. */
+/** Encodes why a group is recovering, or an empty string if it has recovered. */
 export function encodeRecovering(out: ByteWriter, reason: string | null): void {
   out.text(reason ?? '');
 }
 
-/** The other way: null when the group is whole again. */
+/** Decodes why a group is recovering. Returns null if it has recovered. */
 export function decodeRecovering(payload: Uint8Array): string | null {
   const reader = new ByteReader(payload);
   const reason = reader.text();
@@ -120,13 +117,13 @@ export function decodeRecovering(payload: Uint8Array): string | null {
   return reason === '' ? null : reason;
 }
 
-/** Commit indexes in a durable mark. */
+/** Encodes the commit indexes of a durable mark frame. */
 export function encodeCommitHints(out: ByteWriter, hints: readonly CommitHint[]): void {
   out.varint(hints.length);
   for (const { group, commit } of hints) out.varint(group).varint(commit);
 }
 
-/** The other way. */
+/** Decodes the commit indexes of a durable mark frame. */
 export function decodeCommitHints(payload: Uint8Array): CommitHint[] {
   const reader = new ByteReader(payload);
   const hints: CommitHint[] = [];
@@ -137,14 +134,14 @@ export function decodeCommitHints(payload: Uint8Array): CommitHint[] {
   return hints;
 }
 
-/** Everything a segment needs to know of the older ones. */
+/** Encodes a checkpoint, which summarizes all older segments. */
 export function encodeCheckpoint(out: ByteWriter, checkpoint: Checkpoint): void {
   const { previousEnd, previousSegment, groups } = checkpoint;
   out.u16(CHECKPOINT_VERSION).u53(previousEnd).u53(previousSegment).varint(groups.length);
   for (const summary of groups) encodeSummary(out, summary);
 }
 
-/** The other way; also throws `wrong-version` when a newer quorlite wrote it. */
+/** Decodes a checkpoint. Throws `wrong-version` if a newer quorlite wrote it. */
 export function decodeCheckpoint(payload: Uint8Array): Checkpoint {
   const reader = new ByteReader(payload);
   const version = reader.u16();
@@ -204,10 +201,10 @@ function finish(reader: ByteReader, what: string): void {
 }
 
 function unreadable(what: string): QuorliteError {
-  return new QuorliteError('corrupt', `Cannot read a journal frame: its ${what} do not decode`);
+  return new QuorliteError('corrupt', `Cannot read a journal frame: malformed ${what}`);
 }
 
-/** Terms have four bytes in a header. */
+/** Asserts that a term fits in the 32-bit field of a frame header. */
 export function assertTerm(term: number): void {
   assert(term >= 0 && term <= 0xffffffff, () => `term ${term} does not fit in 32 bits`);
 }

@@ -1,14 +1,15 @@
 /**
- * Recovery: classify, do not guess (protocol.md 2.6).
+ * Journal recovery replays the frames and classifies any damage (protocol.md 2.6).
  *
- * Every frame says up to which frame everything was durable when it was written; the highest of
- * these (and of meta's hint) is D. A frame up to D that is damaged or missing was acknowledged:
- * corrupt. After D nothing proves an acknowledgement, and the first damaged frame ends the journal:
- * torn when a sector it needs was never written, which is all a crash can do; else ambiguous.
+ * Each frame records the last frame that was durable when it was written. `durableSeq` is the
+ * highest such value in any frame or in the meta file. A damaged or missing frame up to
+ * `durableSeq` was acknowledged, so it is corrupt. After `durableSeq`, the first damaged frame ends
+ * the journal. It is torn if part of it was never written, as after a crash, and ambiguous
+ * otherwise.
  *
- * Whole frames after D may live in the page cache only (a sync may have failed before): they are
- * repeated in a new segment and synced there before anybody hears of them. Segments that were open
- * at a crash are never written again.
+ * Intact frames after `durableSeq` may exist only in the page cache, because a sync may have
+ * failed. They are copied to a new segment and synced before they are used. A segment that was open
+ * during a crash is never written again.
  */
 import type { Disk } from './disk.ts';
 import { type Frame, FRAME_HEADER_BYTES, readPayload } from './frame.ts';
@@ -26,41 +27,41 @@ import {
 } from './scan.ts';
 import type { SegmentFile } from './segment-files.ts';
 
-/** A frame to repeat in the new segment. */
+/** A frame that must be copied to the new segment. */
 export interface MovedFrame {
   readonly frame: Frame;
   readonly payload: Uint8Array;
 }
 
-/** What the segments say. */
+/** The result of reading and replaying the segments. */
 export interface Recovered {
   readonly replay: Replay;
   /** State before the frames that are moved. */
   readonly checkpoint: Checkpoint;
   readonly moved: readonly MovedFrame[];
-  /** frameSeq after every frame ever seen. */
+  /** A sequence number higher than that of any frame found. */
   readonly nextSeq: number;
-  /** Header checksum of the last frame that counts, when the checkpoint follows it directly. */
+  /** Header checksum of the last valid frame if the checkpoint follows it directly, else 0. */
   readonly chain: number;
   readonly frames: number;
   readonly durableSeq: number;
   readonly findings: readonly Finding[];
-  /** Not null when acknowledged frames are lost whose group is not known. */
+  /** Describes a loss of acknowledged frames whose group is unknown; null if there was none. */
   readonly lossy: string | null;
 }
 
-/** What recovery reads. */
+/** The inputs of journal recovery. */
 export interface RecoverOptions {
   readonly disk: Disk;
   readonly directory: string;
   readonly used: readonly SegmentFile[];
-  /** The segment that frames after D will be moved to. */
+  /** The segment to which frames that are not known to be durable will be copied. */
   readonly newSegment: number;
-  /** Meta's hint: everything up to this frame was durable. */
+  /** The last durable frame according to the meta file. */
   readonly durableHint: number;
 }
 
-/** Reads the segments, oldest first. Throws only on what no verdict covers. */
+/** Replays the segments, oldest first. Damaged frames are reported as findings, not thrown. */
 export function recover(options: RecoverOptions): Recovered {
   const survey = surveySegments(options);
   const recovery = new Recovery(options, survey);
@@ -68,12 +69,12 @@ export function recover(options: RecoverOptions): Recovered {
 }
 
 interface Survey {
-  /** D. */
+  /** Sequence number of the last frame known to have been durable. */
   readonly durableSeq: number;
   readonly highestSeq: number;
-  /** By segment: frames after this one are repeated in a later segment. */
+  /** For each segment, the last frame to replay. Later ones were copied to a newer segment. */
   readonly limits: readonly number[];
-  /** Segments of which nothing counts: a recovery that was cut short began them. */
+  /** Segments to ignore, because they were started by a recovery that was interrupted. */
   readonly voids: ReadonlySet<number>;
 }
 
@@ -103,7 +104,7 @@ function surveySegments({ disk, directory, used, durableHint }: RecoverOptions):
   return { durableSeq, highestSeq, limits, voids };
 }
 
-/** The checkpoint at the start of a segment, when its flush group is whole. */
+/** Returns the checkpoint at the start of a segment, or null if its flush group is damaged. */
 function wholeCheckpoint(
   bytes: Uint8Array,
   scan: Scan,
@@ -115,7 +116,7 @@ function wholeCheckpoint(
   return { seq: first.frame.seq, checkpoint };
 }
 
-/** A place in a segment. */
+/** The segment that is being replayed. */
 interface Place {
   readonly at: number;
   readonly file: string;
@@ -130,17 +131,17 @@ class Recovery {
   readonly #findings: Finding[] = [];
   readonly #moved: MovedFrame[] = [];
   #checkpoint: Checkpoint | null = null;
-  /** The last frame that counts. */
+  /** Sequence number of the last accepted frame. */
   #lastSeq = 0;
   #lastCrc = 0;
   #lastSegment = 0;
-  /** No segment before this one counts. */
+  /** True until the first segment has been replayed. */
   #oldest = true;
   #frames = 0;
   /** Set once the end of the journal was found. */
   #cut = false;
   #lossy: string | null = null;
-  /** Damage whose cost is known when the next frame is seen. */
+  /** Damage that is not classified yet. The next valid frame shows whether frames were lost. */
   #pending: { readonly damage: Damage; readonly file: string } | null = null;
 
   constructor(options: RecoverOptions, survey: Survey) {
@@ -193,14 +194,14 @@ class Recovery {
       if (!this.#cut) this.#frame(piece, place);
     }
     this.#oldest = false;
-    // What is damaged behind the limit was repeated elsewhere.
+    // Damage after the limit does not matter: those frames were copied to a later segment.
     if (this.#lastSeq >= limit) this.#pending = null;
   }
 
-  /** The first frame of a segment: older ones count up to `previousEnd`. */
+  /** Handles a segment's checkpoint: checks that older segments reach its `previousEnd`. */
   #start(scan: Scan, piece: Exclude<Piece, { kind: 'damage' }>, place: Place): void {
     const { frame } = piece;
-    // Lost with the checkpoint in one unfinished flush: `frame` says so.
+    // A damaged checkpoint that is not known to have been durable is reported by `#frame`.
     if (piece.kind === 'bad-payload' && frame.seq > this.#survey.durableSeq) return;
     let previousEnd = frame.seq - 1;
     if (piece.kind === 'frame') {
@@ -209,7 +210,8 @@ class Recovery {
     if (this.#oldest && piece.kind === 'frame') this.#lastSeq = previousEnd;
     const repeats = previousEnd < frame.seq - 1;
     if (repeats && !firstGroupIsWhole(scan) && frame.seq > this.#survey.durableSeq) {
-      // A recovery that was cut short: what it was to repeat still stands in the older segment.
+      // An earlier recovery was interrupted. The frames it was copying are still in the old
+      // segment.
       this.#incompleteStart(scan, place);
     } else if (this.#lastSeq < previousEnd) this.#gap(previousEnd + 1, place);
     else this.#harmless();
@@ -242,12 +244,12 @@ class Recovery {
     this.#frames++;
     if (proven) this.#replay.ledger.setEnd(place.segment, frame.seq);
     if (frame.kind === 'pad') {
-      if (piece.kind !== 'frame') this.#find('harmless', where, `filler is damaged, no more`);
+      if (piece.kind !== 'frame') this.#find('harmless', where, `only padding is damaged`);
       return;
     }
     if (piece.kind === 'bad-payload') {
       const cost = this.#replay.lose(frame, place.segment);
-      this.#find('corrupt', where, `frame ${frame.seq} is damaged: lost is ${cost}`);
+      this.#find('corrupt', where, `frame ${frame.seq} is damaged; lost data: ${cost}`);
       if (this.#oldest && frame.kind === 'checkpoint') this.#lose('the oldest checkpoint');
       return;
     }
@@ -257,7 +259,7 @@ class Recovery {
     if (!proven && isMoved(frame)) this.#moved.push({ frame, payload });
   }
 
-  /** Frames from the last one up to (not including) `nextSeq` are not there. */
+  /** Handles missing frames between the last accepted frame and `nextSeq` (exclusive). */
   #gap(nextSeq: number, place: Place): void {
     const from = this.#lastSeq + 1;
     const damage = this.#pending?.damage ?? null;
@@ -271,19 +273,19 @@ class Recovery {
       this.#cutHere(damage?.torn ?? false, where);
       return;
     }
-    const message = `frames ${from} to ${nextSeq - 1} are damaged beyond recognition`;
+    const message = `frames ${from} to ${nextSeq - 1} are missing or unreadable`;
     this.#find('corrupt', where, message);
     this.#lose(message);
   }
 
-  /** The end of the last segment. */
+  /** Checks for missing or damaged frames at the end of the last segment. */
   #end(): void {
     const { durableSeq } = this.#survey;
     const pending = this.#pending;
     const file = pending?.file ?? this.#options.directory;
     const where = { file, from: pending?.damage.from ?? 0, to: pending?.damage.to ?? 0 };
     if (this.#lastSeq < durableSeq) {
-      const message = `frames ${this.#lastSeq + 1} to ${durableSeq} were durable and are gone`;
+      const message = `frames ${this.#lastSeq + 1} to ${durableSeq} were durable but are missing`;
       this.#find('corrupt', where, message);
       this.#lose(message);
     } else if (pending !== null) this.#cutHere(pending.damage.torn, where);
@@ -294,10 +296,10 @@ class Recovery {
     const { damage, file } = this.#pending;
     this.#pending = null;
     const where = { file, from: damage.from, to: damage.to };
-    this.#find('harmless', where, 'bytes behind the last frame are not zero; no frame is missing');
+    this.#find('harmless', where, 'bytes after the last frame are not zero; no frame is missing');
   }
 
-  /** The journal ends here: nothing after this was acknowledged, or so it seems. */
+  /** Ends the journal here. No later frame is known to have been acknowledged. */
   #cutHere(torn: boolean, where: Pick<Finding, 'file' | 'from' | 'to'>): void {
     this.#cut = true;
     const after = `after frame ${this.#lastSeq}`;
@@ -305,7 +307,7 @@ class Recovery {
       this.#find('torn', where, `the last writes ${after} were cut off by a crash before a sync`);
       return;
     }
-    const message = `what was written ${after} is damaged in a way that no crash explains`;
+    const message = `the data ${after} has damage that a crash cannot cause`;
     this.#find('ambiguous', where, `${message}: it may have been acknowledged`);
     this.#lose(message);
   }
@@ -328,7 +330,7 @@ class Recovery {
   }
 }
 
-/** Pads and marks stand for nothing that the new segment's own do not say. */
+/** Whether a frame must be copied. The new segment has its own pads, marks and checkpoint. */
 function isMoved({ kind }: Frame): boolean {
   return kind !== 'pad' && kind !== 'durable-mark' && kind !== 'checkpoint';
 }

@@ -1,6 +1,6 @@
 import type { Disk } from './disk.ts';
 
-/** Gives `path` new contents, whole or not at all, durable on return. Returns their size. */
+/** Replaces the contents of `path` atomically and durably. Returns the new size. */
 export function replaceFile(
   disk: Disk,
   path: string,
@@ -24,7 +24,7 @@ export function replaceFile(
   return size;
 }
 
-/** The directory a path is in. */
+/** Returns the parent directory of a path. */
 export function parentOf(path: string): string {
   const at = path.lastIndexOf('/');
   return at <= 0 ? (at === 0 ? '/' : '.') : path.slice(0, at);

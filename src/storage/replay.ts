@@ -17,9 +17,9 @@ import {
 export class Replay {
   readonly ledger: Ledger;
   readonly logs: Map<GroupId, GroupLog> = new Map();
-  /** Groups whose last word is that they are forgotten. */
+  /** Groups that were removed from this node and not added again. */
   readonly forgotten: Set<GroupId> = new Set();
-  /** Groups that lost something no entry shows. */
+  /** Groups with a damaged record other than log entries, and a description of the damage. */
   readonly damaged: Map<GroupId, string> = new Map();
   /** Groups whose newest term or vote was lost. */
   readonly voteLost: Set<GroupId> = new Set();
@@ -28,7 +28,7 @@ export class Replay {
     this.ledger = ledger;
   }
 
-  /** Carries out a whole frame that lies, or will lie, in `segment`. */
+  /** Applies an intact frame that is stored in `segment` or will be copied there. */
   apply(frame: Frame, payload: Uint8Array, segment: number): void {
     const { group } = frame;
     const { ledger } = this;
@@ -74,7 +74,9 @@ export class Replay {
     }
   }
 
-  /** Notes a frame whose header can be read and whose payload cannot; returns what it costs. */
+  /**
+   * Records a frame with a valid header but a damaged payload. Returns a description of the loss.
+   */
   lose(frame: Frame, segment: number): string {
     const { group, first, count, term } = frame;
     switch (frame.kind) {
@@ -101,7 +103,7 @@ export class Replay {
       case 'checkpoint':
       case 'durable-mark':
       case 'pad':
-        return `nothing that is not elsewhere too (a ${frame.kind} frame, ${count} entries)`;
+        return `none (a redundant ${frame.kind} frame, ${count} entries)`;
     }
   }
 
@@ -130,7 +132,7 @@ export class Replay {
     return `entries ${first} to ${last} of term ${term} of group ${group}`;
   }
 
-  /** A checkpoint repeats everything that goes before it: it is right where it differs. */
+  /** Applies a checkpoint. It overrides the state replayed from earlier frames. */
   #checkpoint(checkpoint: Checkpoint): void {
     const named = new Set<GroupId>();
     for (const summary of checkpoint.groups) {

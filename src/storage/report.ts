@@ -1,15 +1,15 @@
-/** What a damaged place turned out to be (docs/formats.md has the table). */
+/** The classification of a damaged region of the journal (see the table in docs/formats.md). */
 export type Verdict =
-  /** A crash lost what had not been synced: nothing of it was acknowledged. */
+  /** A crash lost data that was not synced, and therefore not acknowledged. */
   | 'torn'
-  /** It may have been acknowledged: the groups must be repaired by their leaders. */
+  /** The damaged data may have been acknowledged, so the groups' leaders must repair it. */
   | 'ambiguous'
-  /** It was durable once and is not what was written. */
+  /** The data was damaged after it had become durable. */
   | 'corrupt'
-  /** Bytes that stand for nothing. */
+  /** The damaged bytes hold no needed data. */
   | 'harmless';
 
-/** One damaged place, for people. */
+/** A damaged region of a file, described for the operator. */
 export interface Finding {
   readonly verdict: Verdict;
   readonly file: string;
@@ -18,7 +18,7 @@ export interface Finding {
   readonly to: number;
   /** What was found and what it means. */
   readonly message: string;
-  /** What the operator should do; empty when nothing. */
+  /** What the operator should do; empty if no action is needed. */
   readonly advice: string;
 }
 
@@ -28,7 +28,7 @@ export interface RecoveryReport {
   readonly frames: number;
   /** Every frame up to this one is known to have been durable. */
   readonly durableSeq: number;
-  /** Frames after it, repeated in the new segment. */
+  /** Number of frames after `durableSeq` that were copied to the new segment. */
   readonly framesMoved: number;
   readonly findings: readonly Finding[];
   /**
@@ -38,12 +38,12 @@ export interface RecoveryReport {
   readonly unknownGroups: string | null;
 }
 
-/** What to do about damage that a leader repairs. */
+/** Advice for the operator about damage that is repaired from the leader. */
 export const ADVICE_REPAIR: string =
-  'Nothing as long as a majority of each group is whole: the node does not vote and is repaired ' +
+  'If a majority of each group is intact, the node stops voting and is repaired automatically ' +
   'by its leaders. Check the disk; replace it when this happens again';
 
-/** What to do when a file cannot be judged and the node does not start. */
+/** Advice for the operator when a damaged or missing file prevents the node from starting. */
 export const RESTORE_OR_REJOIN: string =
   'Restore the file, or remove the node from the cluster, empty its data directory and add it ' +
   'again';

@@ -3,8 +3,8 @@ import type { Disk } from './disk.ts';
 import { segmentName } from './segment.ts';
 
 /**
- * Removes segments one at a time, each removal durable before the next: after a crash the segments
- * that are left still follow each other without a gap, which is how a lost file is noticed.
+ * Deletes segments one at a time, syncing the directory after each. A crash therefore never leaves
+ * a gap in the segment numbers, and recovery can treat a gap as a lost file.
  */
 export class Retirement {
   readonly #disk: Disk;
@@ -24,13 +24,13 @@ export class Retirement {
     this.#onFatal = options.onFatal;
   }
 
-  /** Segments come oldest first. */
+  /** Queues a segment for deletion. Segments must be added oldest first. */
   add(segment: number): void {
     this.#queue.push(segment);
     if (!this.#busy) this.#next();
   }
 
-  /** Removes nothing more: the directory may soon belong to another process. */
+  /** Stops deleting segments, because another process may soon own the directory. */
   stop(): void {
     this.#stopped = true;
     this.#queue.length = 0;

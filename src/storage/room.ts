@@ -3,18 +3,18 @@ import type { Disk } from './disk.ts';
 
 const MEBIBYTE = 1024 * 1024;
 
-/** What large files leave free: a journal that cannot grow stops its node. */
+/** Free space to keep when writing large files. A node stops if its journal cannot grow. */
 const RESERVE_BYTES = 64 * MEBIBYTE;
 
 /**
- * Checks that `bytes` more in the directory `path` leave enough for the journal and the databases.
+ * Checks that writing `bytes` to `path` leaves enough free space for the journal and the databases.
  *
- * @throws {QuorliteError} `disk-full` when they do not
+ * @throws {QuorliteError} `disk-full` if it does not
  */
 export function keepRoom(disk: Disk, path: string, bytes: number): void {
   const free = disk.freeBytes(path);
   if (free - bytes >= RESERVE_BYTES) return;
   const needed = Math.ceil((bytes + RESERVE_BYTES) / MEBIBYTE);
-  const text = `${needed} MiB have to be free, and ${Math.floor(free / MEBIBYTE)} are`;
+  const text = `${needed} MiB of free space needed, ${Math.floor(free / MEBIBYTE)} MiB available`;
   throw new QuorliteError('disk-full', text);
 }

@@ -13,7 +13,7 @@ import {
 } from './frame.ts';
 import { SEGMENT_HEADER_BYTES } from './segment.ts';
 
-/** Bytes where a frame should be and none is. */
+/** A byte range where a frame was expected but no valid header was found. */
 export interface Damage {
   readonly from: number;
   /** Offset of the next valid header, or the end of the file. */
@@ -22,21 +22,21 @@ export interface Damage {
   readonly torn: boolean;
 }
 
-/** What a segment consists of, in order. */
+/** One part of a scanned segment: an intact frame, a damaged frame, or unreadable bytes. */
 export type Piece =
   | { readonly kind: 'frame'; readonly frame: Frame }
-  /** The header is good and names what is lost, the payload is not. */
+  /** The payload is damaged, but the header is valid and identifies the lost data. */
   | { readonly kind: 'bad-payload'; readonly frame: Frame; readonly torn: boolean }
   | { readonly kind: 'damage'; readonly damage: Damage };
 
-/** A segment taken to pieces. */
+/** The result of scanning a segment. */
 export interface Scan {
   readonly pieces: readonly Piece[];
   /** End of the last piece; only zeros follow. */
   readonly end: number;
 }
 
-/** Finds every valid frame of a segment, and what is between them. Never throws on its bytes. */
+/** Finds all valid frames in a segment and the damage between them. Never throws on bad data. */
 export function scanSegment(bytes: Uint8Array, salt: number): Scan {
   const pieces: Piece[] = [];
   let at = SEGMENT_HEADER_BYTES;
@@ -57,19 +57,19 @@ export function scanSegment(bytes: Uint8Array, salt: number): Scan {
     const to = next?.offset ?? bytes.length;
     const torn = isTorn(bytes, at, at + FRAME_HEADER_BYTES);
     pieces.push({ kind: 'damage', damage: { from: at, to, torn } });
-    // The chain cannot be followed over a gap.
+    // The chain of header checksums cannot be verified across a gap.
     before = null;
     at = to;
   }
   return { pieces, end: at };
 }
 
-/** Whether nothing of a piece is lost. A pad stands for nothing but its place: its header does. */
+/** Whether a piece is an intact frame. A pad frame holds no data, so only its header matters. */
 export function isWhole(piece: Piece): boolean {
   return piece.kind === 'frame' || (piece.kind === 'bad-payload' && piece.frame.kind === 'pad');
 }
 
-/** Whether the frames at the start are whole up to the end of their flush group. */
+/** Whether all frames of the segment's first flush group are intact. */
 export function firstGroupIsWhole(scan: Scan): boolean {
   for (const piece of scan.pieces) {
     if (piece.kind === 'damage' || !isWhole(piece)) return false;
@@ -104,14 +104,13 @@ function resynchronise(bytes: Uint8Array, { at, salt, before }: Position): Frame
 }
 
 /**
- * Whether the frame expected at [from, to) was never completely written, as far as its bytes can
- * tell. There are two ways to see it:
+ * Whether the frame expected at [from, to) appears to be incompletely written. There are two signs:
  *
- * - A crash loses sectors whole, and no sector that was written is all zero (frame.ts).
- * - A write that failed half way leaves its beginning in the page cache: the frame goes on where
- *   only zeros are, up to the end of the file. Behind every header and payload of an acknowledged
- *   flush group there are at least eight bytes of filler, none of them zero (and a damaged filler
- *   is no damage, `isWhole`): rot would have to clear all of these, bit by bit, as well.
+ * - It touches an all-zero sector. A crash loses whole sectors, and a written sector is never all
+ *   zero (frame.ts).
+ * - It extends into the zeros at the end of the file, as after a short write. Every acknowledged
+ *   flush group ends with at least eight non-zero filler bytes, so corruption could look like this
+ *   only by zeroing all of them too.
  */
 function isTorn(bytes: Uint8Array, from: number, to: number): boolean {
   if (hasBlankSector(bytes, from, to)) return true;

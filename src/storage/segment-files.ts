@@ -20,9 +20,9 @@ export interface SegmentFile {
 
 /** The journal's files as found at start. */
 export interface SegmentFiles {
-  /** Hold frames, or bytes that should be frames; numbered without gaps, oldest first. */
+  /** Segments that have been written to, consecutively numbered, oldest first. */
   readonly used: readonly SegmentFile[];
-  /** Never written to; numbered on from there. */
+  /** Preallocated empty segments, whose numbers follow those of the used ones. */
   readonly spares: readonly SegmentFile[];
 }
 
@@ -32,10 +32,10 @@ export function hasSegments(disk: Disk, directory: string): boolean {
 }
 
 /**
- * Sorts the files of a journal's directory and removes what was never finished.
+ * Lists the used and spare segments in a journal directory and deletes unfinished files.
  *
- * @throws {QuorliteError} `corrupt` when a segment is missing, of another size, or has a damaged
- *   header; `wrong-version`, `wrong-incarnation`
+ * @throws {QuorliteError} `corrupt` if a segment is missing, has the wrong size, or has a damaged
+ * header; `wrong-version`, `wrong-incarnation`
  */
 export function findSegments(disk: Disk, directory: string, identity: Identity): SegmentFiles {
   const seqs: number[] = [];
@@ -81,7 +81,7 @@ function readUsed(
   }
   checkIdentity(path, header.identity, place.identity);
   if (header.bytes !== bytes.length) {
-    throw refuse(path, `it has ${bytes.length} bytes and was made with ${header.bytes}`);
+    throw refuse(path, `it has ${bytes.length} bytes instead of ${header.bytes}`);
   }
   return { name, header };
 }
@@ -100,7 +100,7 @@ function checkNumbers(directory: string, used: readonly SegmentFile[]): void {
   }
 }
 
-/** Spares made for numbers that were then given to something else leave holes: those go. */
+/** Returns the spares whose numbers directly follow the used segments, and deletes the others. */
 function consecutiveSpares(
   disk: Disk,
   found: {
@@ -124,6 +124,6 @@ function consecutiveSpares(
 function refuse(path: string, what: string): QuorliteError {
   return new QuorliteError(
     'corrupt',
-    `Cannot read journal segment ${path}: ${what}, which no crash can do. ${RESTORE_OR_REJOIN}`,
+    `Cannot read journal segment ${path}: ${what}, which a crash cannot cause. ${RESTORE_OR_REJOIN}`,
   );
 }

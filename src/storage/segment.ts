@@ -1,6 +1,6 @@
 /**
- * Segment files: `<16 hexadecimal digits>.seg`, numbered without gaps, filled with zeros before
- * they get their name, never recycled. Block 0 is the header, frames follow it.
+ * Segment files are named `<16 hexadecimal digits>.seg` and numbered consecutively. Each is filled
+ * with zeros before it gets its final name, and is never reused. Frames follow a header block.
  */
 import { ByteReader, ByteWriter, equalBytes, fromHex, toHex } from '../base/bytes.ts';
 import { QuorliteError } from '../base/errors.ts';
@@ -9,14 +9,14 @@ import { checksum } from './crc.ts';
 import type { Disk, DiskFile } from './disk.ts';
 import { isBlank } from './frame.ts';
 
-/** Block 0 of a segment. */
+/** Size of the header block at the start of a segment. */
 export const SEGMENT_HEADER_BYTES = 4096;
-/** Room for a header, a checkpoint and a frame. */
+/** Minimum segment size: enough for a header, a checkpoint and a frame. */
 export const SEGMENT_BYTES_MIN = 8192;
-/** Sizes are multiples of a page. */
+/** Segment sizes must be a multiple of this page size. */
 export const SEGMENT_BYTES_UNIT = 4096;
 
-/** Format of segments and their frames. */
+/** Format version of segments and their frames. */
 export const JOURNAL_VERSION = 1;
 
 const MAGIC = Uint8Array.from([0x71, 0x75, 0x6f, 0x72, 0x6c, 0x73, 0x65, 0x67]); // quorlseg
@@ -29,23 +29,23 @@ const NAME = /^[0-9a-f]{16}\.seg$/;
 export const ZERO_CHUNK_BYTES: number = 1024 * 1024;
 let zeroChunk: Uint8Array | null = null;
 
-/** Whose files they are; checked whenever one is read. */
+/** Identifies the node that owns a file. It is checked when the file is opened. */
 export interface Identity {
-  /** When the file was made; null until the node belongs to a cluster. */
+  /** The node's cluster when the file was created; null if it had none yet. */
   readonly cluster: ClusterId | null;
   readonly node: NodeId;
   readonly incarnation: Incarnation;
 }
 
-/** Block 0 as read. */
+/** A decoded segment header. */
 export interface SegmentHeader {
   readonly seq: number;
   /** Size of the file. */
   readonly bytes: number;
   readonly identity: Identity;
-  /** Calendar milliseconds, for people. */
+  /** Creation time in milliseconds since the Unix epoch; informational only. */
   readonly createdAt: number;
-  /** Makes frames of this segment invalid in every other one: the header's own checksum. */
+  /** The header's checksum. It seeds frame checksums, so frames are valid only in this segment. */
   readonly salt: number;
 }
 
@@ -67,7 +67,7 @@ export function segmentSeq(name: string): number | null {
   return NAME.test(name) ? Number.parseInt(name.slice(0, 16), 16) : null;
 }
 
-/** Block 0 of a new segment and the salt it gives its frames. */
+/** Encodes the header block of a new segment and returns it with the salt for its frames. */
 export function encodeSegmentHeader(header: Omit<SegmentHeader, 'salt'>): {
   readonly block: Uint8Array;
   readonly salt: number;
@@ -86,9 +86,9 @@ export function encodeSegmentHeader(header: Omit<SegmentHeader, 'salt'>): {
 }
 
 /**
- * Reads block 0; null when its bytes are not what was written.
+ * Decodes a segment header. Returns null if it is damaged.
  *
- * @throws {QuorliteError} `wrong-version` when a newer quorlite wrote it
+ * @throws {QuorliteError} `wrong-version` if a newer quorlite wrote it
  */
 export function decodeSegmentHeader(block: Uint8Array): SegmentHeader | null {
   if (block.length < SEGMENT_HEADER_BYTES) return null;
@@ -117,8 +117,8 @@ export function decodeSegmentHeader(block: Uint8Array): SegmentHeader | null {
 }
 
 /**
- * Refuses a file that another data directory wrote. The cluster may be another one: `quorlite.json`
- * says which it is now, and older files keep the one before (`DataDirectory.changeCluster`).
+ * Throws if a file was written for another data directory. The cluster id is not compared, because
+ * older files keep the previous id after `DataDirectory.changeCluster`.
  */
 export function checkIdentity(what: string, found: Identity, own: Identity): void {
   if (found.incarnation !== own.incarnation || found.node !== own.node) {
@@ -130,7 +130,7 @@ export function checkIdentity(what: string, found: Identity, own: Identity): voi
   }
 }
 
-/** What a new segment is to be. */
+/** The parameters of a segment to be created. */
 export interface SegmentPlan {
   readonly directory: string;
   readonly seq: number;
@@ -139,7 +139,7 @@ export interface SegmentPlan {
   readonly createdAt: number;
 }
 
-/** Makes a segment at once, durable under its final name. */
+/** Creates a segment synchronously. On return it is durable under its final name. */
 export function createSegment(disk: Disk, plan: SegmentPlan): OpenSegment {
   const path = `${plan.directory}/${segmentName(plan.seq)}`;
   const temporary = `${path}.now.tmp`;
@@ -160,7 +160,7 @@ export function createSegment(disk: Disk, plan: SegmentPlan): OpenSegment {
   }
 }
 
-/** Writes the next piece of zeros from `at`; returns how many. */
+/** Writes one chunk of zeros at offset `at` and returns the number of bytes written. */
 export function writeZeros(file: DiskFile, at: number, end: number): number {
   zeroChunk ??= new Uint8Array(ZERO_CHUNK_BYTES);
   const count = Math.min(ZERO_CHUNK_BYTES, end - at);
@@ -168,7 +168,7 @@ export function writeZeros(file: DiskFile, at: number, end: number): number {
   return count;
 }
 
-/** Whether nothing was ever written behind the header. */
+/** Whether a segment contains only zeros after its header. */
 export function isUnused(bytes: Uint8Array): boolean {
   return isBlank(bytes, SEGMENT_HEADER_BYTES, bytes.length);
 }

@@ -5,17 +5,17 @@ import { decodeConfig, encodeConfig } from '../raft/config-codec.ts';
 import type { Config } from '../raft/config.ts';
 import type { Position } from '../raft/entry.ts';
 
-/** Format of the JSON beside a snapshot. */
+/** Format version of a snapshot's JSON metadata file. */
 export const SNAPSHOT_VERSION = 1;
 
-/** What a snapshot is, without where it is: what a sender offers. */
+/** A snapshot's metadata, which a sender offers to the receiver before the transfer. */
 export interface SnapshotOffer {
-  /** SHA-256 of the file, 64 hexadecimal digits: equal ids, equal bytes. */
+  /** SHA-256 of the file, as 64 hexadecimal digits. */
   readonly id: string;
   readonly group: GroupId;
-  /** The last entry whose effects are in it. */
+  /** The last log entry included in the snapshot. */
   readonly position: Position;
-  /** The configuration in force there. */
+  /** The configuration in effect at `position`. */
   readonly config: Config;
   readonly size: number;
 }
@@ -27,19 +27,19 @@ export interface Snapshot extends SnapshotOffer {
 
 const ID = /^[0-9a-f]{64}$/;
 
-/** File name without its ending: `<group>-<index>-<term>-<first digits of the hash>`. */
+/** Returns the file name without extension: `<group>-<index>-<term>-<hash prefix>`. */
 export function snapshotName(offer: SnapshotOffer): string {
   const { group, position, id } = offer;
   return `${group}-${position.index}-${position.term}-${id.slice(0, 16)}`;
 }
 
-/** Whether an offer from elsewhere can be one. */
+/** Whether an offer received from another node is well formed. */
 export function isOffer({ id, size, group, position }: SnapshotOffer): boolean {
   const numbers = [size, group, position.index, position.term];
   return ID.test(id) && numbers.every((number) => Number.isSafeInteger(number) && number >= 0);
 }
 
-/** The JSON beside a snapshot. */
+/** Encodes a snapshot's JSON metadata file. */
 export function encodeSnapshot(offer: SnapshotOffer): Uint8Array {
   const { id, group, position, config, size } = offer;
   const json = { formatVersion: SNAPSHOT_VERSION, group, ...position, size, sha256: id };
@@ -48,7 +48,7 @@ export function encodeSnapshot(offer: SnapshotOffer): Uint8Array {
 }
 
 /**
- * Reads the JSON beside a snapshot.
+ * Decodes a snapshot's JSON metadata file.
  *
  * @throws {QuorliteError} `corrupt`, `wrong-version`
  */

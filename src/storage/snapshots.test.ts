@@ -55,7 +55,7 @@ class Fixture {
   }
 }
 
-/** Begins or continues to receive. */
+/** Starts or resumes receiving a snapshot. */
 function receive(store: SnapshotStore, offer: SnapshotOffer): PartialSnapshot {
   const answer = store.receive(offer);
   assert(answer.have === null);
@@ -91,7 +91,7 @@ test('finish() names a snapshot by group, index, term and hash; it outlives a cr
   assert.equal(again.newest(2), null);
 });
 
-test('prune() keeps the newest of a group', () => {
+test('prune() keeps the newest snapshots of a group', () => {
   const fixture = new Fixture();
   const store = fixture.open();
   for (const index of [3, 9, 5]) fixture.make(store, index);
@@ -107,7 +107,7 @@ test('prune() keeps the newest of a group', () => {
   assert.equal(fixture.disk.list(DIRECTORY).length, 2);
 });
 
-test('S4: a transfer goes on where the receiver is, whatever the sender believes', () => {
+test('S4: a transfer resumes at the offset that the receiver reports', () => {
   const fixture = new Fixture();
   const sender = fixture.open();
   const offer: SnapshotOffer = fixture.make(sender, 7);
@@ -133,7 +133,7 @@ test('S4: a transfer goes on where the receiver is, whatever the sender believes
   assert.deepEqual(receiver.disk.readAll(have?.path ?? ''), STATE);
 });
 
-test('S10: a partial file damaged by a crash is found by its hash and begun anew', () => {
+test('S10: a partial file damaged by a crash fails its hash check and is restarted', () => {
   const fixture = new Fixture();
   const offer = fixture.make(fixture.open(), 7);
   const receiver = new Fixture();
@@ -152,7 +152,7 @@ test('S10: a partial file damaged by a crash is found by its hash and begun anew
   assert.equal(receiver.accept(store, anew), null);
 });
 
-test('S10: whatever call a crash interrupts, a snapshot is complete or not there', () => {
+test('S10: after a crash at any disk call, a snapshot is either complete or absent', () => {
   for (let nth = 0; nth < 14; nth++) {
     const fixture = new Fixture();
     const store = fixture.open();
@@ -166,7 +166,7 @@ test('S10: whatever call a crash interrupts, a snapshot is complete or not there
       store.finish(local, state, (error) => (complete = error === null));
       fixture.clock.drain();
     } catch {
-      // The machine died here.
+      // Expected: the injected fault simulates a crash.
     }
     fixture.disk.fault = null;
     fixture.disk.crash(({ kind }) => kind === 'sector' || nth % 2 === 0);
@@ -183,7 +183,7 @@ test('S10: a snapshot that is found at a start is still there after a power loss
   const store = fixture.open();
   const local = store.begin(1);
   fixture.write(local.path, STATE.subarray(0, 5000));
-  // The process dies when the JSON has its name and the directory is not synced.
+  // Kill the process after the JSON file is renamed but before the directory is synced.
   let syncs = 0;
   fixture.disk.fault = ({ operation }) =>
     syncs >= 2 || (operation === 'sync-directory' && ++syncs === 2) ? 'killed' : null;
@@ -227,7 +227,7 @@ test('S11: a snapshot that was damaged before it was sent is not accepted', () =
   assert.equal(target.newest(1), null);
 });
 
-test('discardPartials() and discardForeignPartials() remove what nobody will continue', () => {
+test('discardPartials() and discardForeignPartials() remove abandoned transfers', () => {
   const fixture = new Fixture();
   const offer = fixture.make(fixture.open(), 7);
   const receiver = new Fixture();
@@ -243,7 +243,7 @@ test('discardPartials() and discardForeignPartials() remove what nobody will con
   assert.deepEqual(receiver.disk.list(DIRECTORY), []);
 });
 
-test('receive() refuses an offer whose id could leave the directory', () => {
+test('receive() rejects an offer whose id attempts path traversal', () => {
   const fixture = new Fixture();
   const offer = fixture.make(fixture.open(), 7);
   const store = fixture.open();
@@ -251,7 +251,7 @@ test('receive() refuses an offer whose id could leave the directory', () => {
   assert.throws(() => store.receive(bad), { code: 'invalid-request' });
 });
 
-test('a full disk leaves nothing of a snapshot that could not be named, and nothing open', () => {
+test('a snapshot that fails on a full disk leaves no files or open handles', () => {
   const fixture = new Fixture();
   const offer = fixture.make(fixture.open(), 7);
   const receiver = new Fixture();
@@ -280,7 +280,7 @@ test('a full disk leaves nothing of a snapshot that could not be named, and noth
   );
 });
 
-test('a snapshot that is made again stays complete meanwhile', () => {
+test('an existing snapshot stays usable while an identical one is created', () => {
   const fixture = new Fixture();
   const store = fixture.open();
   const snapshot = fixture.make(store, 7);
@@ -299,7 +299,7 @@ test('a snapshot that is made again stays complete meanwhile', () => {
   for (const names of seen) assert.match(names, /\.db .*\.json/);
 });
 
-test('receive() keeps nothing of transfers that a newer one makes useless', () => {
+test('receive() deletes the partial files of older transfers', () => {
   const fixture = new Fixture();
   const offer: SnapshotOffer = fixture.make(fixture.open(), 7);
   let store = fixture.open();
@@ -309,7 +309,7 @@ test('receive() keeps nothing of transfers that a newer one makes useless', () =
     receive(store, { ...offer, id, position: { index, term } }).append(chunkAt(STATE, 0, 10));
     const partials = fixture.disk.list(DIRECTORY).filter((name) => name.endsWith('.part'));
     assert.deepEqual(partials, [`${id}.part`]);
-    // Every third time in another life.
+    // Reopen the store on every third iteration.
     if (index % 3 > 0) continue;
     store.close();
     fixture.disk.kill();
@@ -317,7 +317,7 @@ test('receive() keeps nothing of transfers that a newer one makes useless', () =
   }
 });
 
-test('open() removes what a machine that was killed left beside the file it was given', () => {
+test('open() removes side files left next to a temporary snapshot file', () => {
   const fixture = new Fixture();
   const { path } = fixture.open().begin(1);
   for (const ending of ['.partial', '.partial-wal', '.partial-journal']) {

@@ -1,10 +1,9 @@
 /**
- * Snapshots: machine states in files, named by group, index, term and hash. A snapshot exists once
- * its JSON is beside it, which is the last thing to get its name; whatever else lies in the
- * directory after a crash is unfinished and removed, except `.part` files, which a sender can
- * continue.
+ * Snapshots are copies of a state machine, in files named by group, index, term and hash. A
+ * snapshot is complete once its JSON metadata file exists, which is written last. After a crash,
+ * incomplete files are deleted, except `.part` files, whose transfer can be resumed.
  *
- * Nothing is used, installed or sent twice without its hash having been read back from the disk.
+ * A snapshot is read back from disk and hashed before it is used, installed or resent.
  */
 import type { Clock } from '../base/clock.ts';
 import { QuorliteError } from '../base/errors.ts';
@@ -25,14 +24,14 @@ import {
   type SnapshotOffer,
 } from './snapshot-file.ts';
 
-/** Told a snapshot that is complete and durable, or why there is none. */
+/** Called with the complete, durable snapshot, or with an error. */
 export type SnapshotDone = (error: QuorliteError | null, snapshot: Snapshot | null) => void;
 
-/** What the store needs. */
+/** Options of `SnapshotStore`. */
 export interface SnapshotStoreOptions {
   readonly disk: Disk;
   readonly clock: Clock;
-  /** Made when it is not there. */
+  /** The directory for snapshot files. It is created if it does not exist. */
   readonly directory: string;
 }
 
@@ -43,14 +42,14 @@ export interface LocalSnapshot {
   readonly group: GroupId;
 }
 
-/** Reads a snapshot for sending; holds the file, so that pruning does not matter. */
+/** Reads a snapshot for sending. It keeps the file open, so pruning does not affect it. */
 export interface SnapshotReader {
   /** Up to `length` bytes from `offset`; fewer at the end. */
   read(offset: number, length: number): Uint8Array;
   close(): void;
 }
 
-/** Says what a file is that is synced and hashed; throws when it must not be used. */
+/** Returns the metadata for a synced and hashed file. Throws if the file must not be used. */
 type Judge = (found: FileHash) => SnapshotOffer;
 
 /** The snapshots of a node. */
@@ -59,7 +58,7 @@ export class SnapshotStore {
   readonly #clock: Clock;
   readonly #directory: string;
   readonly #cancellation: Cancellation = { cancelled: false };
-  /** By file name without ending. */
+  /** Complete snapshots, keyed by file name without extension. */
   readonly #snapshots = new Map<string, Snapshot>();
   readonly #partials = new Map<string, PartialSnapshot>();
   #temporaries = 0;
@@ -79,7 +78,7 @@ export class SnapshotStore {
     return store;
   }
 
-  /** Those that have a complete snapshot, once for each. */
+  /** The group id of each complete snapshot. A group may appear more than once. */
   get groups(): readonly GroupId[] {
     return [...this.#snapshots.values()].map(({ group }) => group);
   }
@@ -96,21 +95,19 @@ export class SnapshotStore {
     return this.list(group)[0] ?? null;
   }
 
-  /** Where to put a machine's state. Follow with `finish` or `abandon`. */
+  /** Returns a temporary path for a new snapshot. Call `finish` or `abandon` afterwards. */
   begin(group: GroupId): LocalSnapshot {
     const path = `${this.#directory}/${group}-${this.#temporaries++}.tmp`;
     if (this.#disk.exists(path)) this.#disk.remove(path);
     return { path, group };
   }
 
-  /** Gives up a local snapshot. */
+  /** Deletes the temporary file of an unfinished local snapshot. */
   abandon({ path }: LocalSnapshot): void {
     if (this.#disk.exists(path)) this.#disk.remove(path);
   }
 
-  /**
-   * Makes a written local snapshot complete: synced, hashed, named. `done` comes on a later turn.
-   */
+  /** Syncs, hashes and renames a local snapshot in the background, then calls `done`. */
   finish(
     local: LocalSnapshot,
     state: { readonly position: Position; readonly config: Config },
@@ -122,10 +119,10 @@ export class SnapshotStore {
   }
 
   /**
-   * Prepares to receive what a sender offers: says what is there already. Every chunk continues at
-   * `offset` of the partial file, wherever it came from before. Partial files of older offers go.
+   * Prepares to receive an offered snapshot. Returns the snapshot if it is already stored, or else
+   * a partial file, which any sender can continue at its `offset`. Deletes older partial files.
    *
-   * @throws {QuorliteError} `invalid-request` when it cannot be an offer, `disk-full`
+   * @throws {QuorliteError} `invalid-request` if the offer is malformed, `disk-full`
    */
   receive(
     offer: SnapshotOffer,
@@ -144,15 +141,15 @@ export class SnapshotStore {
     if (!this.#disk.exists(path)) keepRoom(this.#disk, this.#directory, offer.size);
     const partial = new PartialSnapshot({ disk: this.#disk, path, offer });
     this.#partials.set(offer.id, partial);
-    // Each may be as large as the database: what this one makes useless must not fill the disk.
+    // Delete obsolete partial files now, because each may be as large as the database.
     this.discardPartials(offer.group, offer.position.index);
     this.discardForeignPartials();
     return { have: null, partial };
   }
 
   /**
-   * Makes a received snapshot complete when its hash is the one offered. Otherwise its partial file
-   * is removed and `done` gets `corrupt`: ask for a new offer.
+   * Completes a received snapshot if its hash matches the offer. Otherwise deletes the partial file
+   * and calls `done` with a `corrupt` error; the transfer must then start again.
    */
   accept(partial: PartialSnapshot, done: SnapshotDone): void {
     const { offer, path } = partial;
@@ -163,15 +160,15 @@ export class SnapshotStore {
       throw new QuorliteError(
         'corrupt',
         `Cannot accept snapshot ${snapshotName(offer)}: ${found.size} bytes with hash ` +
-          `${found.hash} came, ${offer.size} bytes with ${offer.id} were offered`,
+          `${found.hash} were received, but ${offer.size} bytes with ${offer.id} were offered`,
       );
     };
     this.#settle(path, done, judge);
   }
 
   /**
-   * Reads a snapshot back and compares its hash: before it is installed, and when a receiver says
-   * that it came damaged. One that differs is removed; `done` gets `corrupt`.
+   * Checks a stored snapshot against its hash. Used before installing it, and when a receiver
+   * reports damage. On a mismatch, deletes the snapshot and calls `done` with a `corrupt` error.
    */
   verify(snapshot: Snapshot, done: (error: QuorliteError | null) => void): void {
     let file: DiskFile;
@@ -209,7 +206,7 @@ export class SnapshotStore {
     for (const snapshot of this.list(group).slice(keep)) this.#remove(snapshot);
   }
 
-  /** Removes partial files of a group that are older than `index`: newer state is here already. */
+  /** Deletes a group's partial files for snapshots older than `index`. */
   discardPartials(group: GroupId, index: Index): void {
     for (const [id, partial] of this.#partials) {
       if (partial.offer.group !== group || partial.offer.position.index >= index) continue;
@@ -218,7 +215,7 @@ export class SnapshotStore {
     }
   }
 
-  /** Removes partial files that nobody continued since the store was opened. */
+  /** Deletes partial files whose transfer has not been resumed since the store was opened. */
   discardForeignPartials(): void {
     for (const name of this.#disk.list(this.#directory)) {
       if (!name.endsWith('.part') || this.#partials.has(name.slice(0, -5))) continue;
@@ -226,13 +223,13 @@ export class SnapshotStore {
     }
   }
 
-  /** Removes everything of a group that is gone from this node. */
+  /** Deletes all snapshots and partial files of a group that was removed from this node. */
   forget(group: GroupId): void {
     this.prune(group, 0);
     this.discardPartials(group, Number.POSITIVE_INFINITY);
   }
 
-  /** Ends work under way; its callbacks are not called any more. */
+  /** Cancels operations in progress, without calling their callbacks. */
   close(): void {
     this.#cancellation.cancelled = true;
     for (const partial of this.#partials.values()) partial.close();
@@ -240,7 +237,7 @@ export class SnapshotStore {
   }
 
   /**
-   * Syncs and hashes the file at `path`, then names it as `judge` says; removes it if that throws.
+   * Syncs and hashes a file, then stores it with the metadata from `judge`. Deletes it on error.
    */
   #settle(path: string, done: SnapshotDone, judge: Judge): void {
     const fail = (error: unknown): void => {
@@ -277,7 +274,7 @@ export class SnapshotStore {
     const name = snapshotName(offer);
     const have = this.#snapshots.get(name);
     if (have !== undefined) {
-      // The same bytes: what is complete is not taken apart for them.
+      // An identical snapshot already exists. Keep it and delete the new file.
       disk.remove(path);
       done(null, have);
       return;
@@ -286,7 +283,7 @@ export class SnapshotStore {
     const snapshot: Snapshot = { ...offer, path: `${base}.db` };
     if (disk.exists(`${base}.json`)) disk.remove(`${base}.json`);
     disk.rename(path, snapshot.path);
-    // The JSON counts as the snapshot: the file's name must be durable before it.
+    // The JSON file marks the snapshot as complete, so the rename must be durable first.
     disk.syncDirectorySoon(this.#directory, (error) => {
       if (this.#cancellation.cancelled) return;
       if (error !== null) {
@@ -306,7 +303,7 @@ export class SnapshotStore {
     });
   }
 
-  /** Without its JSON a file does not count, and only takes space. */
+  /** Deletes a snapshot file whose metadata could not be written. */
   #giveUp(path: string): void {
     try {
       this.#disk.remove(path);
@@ -318,11 +315,12 @@ export class SnapshotStore {
   #load(): void {
     const disk = this.#disk;
     const directory = this.#directory;
-    // A killed process may have left names that only the cache knows; entries are dropped for them.
+    // A killed process may have left unsynced renames. Sync them before log compaction relies on
+    // these snapshots.
     disk.syncDirectory(directory);
     const names = new Set(disk.list(directory));
     for (const name of names) {
-      // Whoever writes the state may keep files of its own beside the one it was given.
+      // Match `.tmp` anywhere: the state machine may create side files next to the temporary file.
       if (name.includes('.tmp')) disk.remove(`${directory}/${name}`);
       if (!name.endsWith('.json')) continue;
       const base = name.slice(0, -'.json'.length);
@@ -336,7 +334,7 @@ export class SnapshotStore {
     }
   }
 
-  /** Null when it is not complete. Only a newer format stops the node. */
+  /** Loads a snapshot's metadata. Returns null if the snapshot is incomplete or corrupt. */
   #loadOne(base: string, hasFile: boolean): Snapshot | null {
     try {
       const offer = decodeSnapshot(this.#disk.readAll(`${base}.json`), `${base}.json`);
@@ -361,14 +359,14 @@ export class SnapshotStore {
     const name = snapshotName(snapshot);
     return new QuorliteError(
       'corrupt',
-      `Cannot use snapshot ${name}: the file is not what was written; it was removed`,
+      `Cannot use snapshot ${name}: the file does not match its hash and was removed`,
     );
   }
 
   #remove(snapshot: Snapshot): void {
     const base = `${this.#directory}/${snapshotName(snapshot)}`;
     this.#snapshots.delete(snapshotName(snapshot));
-    // In this order: without its JSON it does not count.
+    // Delete the JSON file first, because it marks the snapshot as complete.
     for (const path of [`${base}.json`, snapshot.path]) {
       if (this.#disk.exists(path)) this.#disk.remove(path);
     }

@@ -11,37 +11,37 @@ import {
   writeZeros,
 } from './segment.ts';
 
-/** A full disk is asked again this often whether there is room for a spare. */
+/** Interval between attempts to create a spare segment while the disk is full. */
 const RETRY_MS = 1000;
 
-/** What the pool of spares needs. */
+/** Options of the pool of spare segments. */
 export interface SparesOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly directory: string;
   readonly segmentBytes: number;
-  /** How many to keep ready. */
+  /** Number of spare segments to keep ready. */
   readonly count: number;
-  /** The disk refused something other than space. */
+  /** Called on any disk error other than a full disk. */
   readonly onFatal: (error: QuorliteError) => void;
-  /** True when a spare could not be made for want of space, false when one could again. */
+  /** Called with true when the disk is too full for a spare, and with false once it is not. */
   readonly onSpace: (low: boolean) => void;
 }
 
-/** A spare that is being made. */
+/** A spare segment that is being created. */
 interface Making {
   readonly seq: number;
   readonly temporary: string;
   readonly file: DiskFile;
   readonly salt: number;
-  /** Taken back: the callbacks that still come only clean up. */
+  /** Set when creation is cancelled. Pending callbacks then only clean up. */
   cancelled: boolean;
 }
 
 /**
- * Segments made ahead of time under their final names, filled with zeros a piece a turn and synced
- * off the thread, so that a roll costs a file descriptor. A full disk is noticed here, with spares
- * left, and not when a write waits for its acknowledgement.
+ * A pool of preallocated segments, so that switching to a new segment is fast. Each is filled with
+ * zeros, one chunk per event loop turn, and synced in the background. This also detects a full disk
+ * early, while spares remain, instead of during a write.
  */
 export class Spares {
   readonly #options: SparesOptions;
@@ -71,18 +71,18 @@ export class Spares {
     return this.#low;
   }
 
-  /** Headers of spares made from now on name this cluster. */
+  /** Sets the identity written to the headers of new spares. */
   setIdentity(identity: Identity): void {
     this.#identity = identity;
   }
 
-  /** Takes over a spare found at start: empty, numbered after those already there. */
+  /** Adds an empty segment found at startup to the pool. Add segments in ascending order. */
   adopt(segment: OpenSegment): void {
     this.#ready.push(segment);
   }
 
   /**
-   * The next segment, with room for `bytesMin` bytes in all; made at once when no spare will do.
+   * Returns the next segment, of at least `bytesMin` bytes. Creates it now if no spare fits.
    *
    * @throws {QuorliteError} `disk-full` or `disk`
    */
@@ -95,7 +95,7 @@ export class Spares {
       this.#nextSeq++;
       return spare;
     }
-    // Too large for a spare: they give up their numbers to a segment that fits.
+    // No spare fits. Delete the spares, so that a new segment can take the next number.
     for (const { seq: tooSmall, file } of this.#ready.splice(0)) {
       file.close();
       disk.remove(`${directory}/${segmentName(tooSmall)}`);
@@ -107,7 +107,7 @@ export class Spares {
     return segment;
   }
 
-  /** Makes what is missing, in the background. */
+  /** Creates spares in the background until the pool is full. */
   refill(): void {
     const { count, clock } = this.#options;
     if (this.#stopped || this.#making !== null || this.#retry !== null) return;
@@ -120,7 +120,7 @@ export class Spares {
     this.#retry?.cancel();
     this.#retry = null;
     if (this.#making !== null) {
-      // What is unfinished stays: the disk may be failing, and the next start removes it.
+      // Leave the unfinished file for the next start to delete, because the disk may be failing.
       this.#making.cancelled = true;
       this.#making.file.close();
       this.#making = null;
@@ -144,7 +144,7 @@ export class Spares {
     }
   }
 
-  // One piece a turn of the loop: a piece is a copy into the page cache, some 0.3 ms.
+  // Fills the spare with zeros, one chunk (about 0.3 ms of work) per event loop turn.
   #fill(making: Making, at: number): void {
     if (making.cancelled) return;
     const { clock, segmentBytes } = this.#options;
@@ -163,7 +163,7 @@ export class Spares {
     try {
       if (error) throw error;
       disk.rename(making.temporary, `${directory}/${segmentName(making.seq)}`);
-      // From here on the name exists: a roll that comes now replaces the file by renaming over it.
+      // If `take` needs this segment number before the sync ends, it renames a new file over it.
       disk.syncDirectorySoon(directory, (directoryError) => this.#made(making, directoryError));
     } catch (failure) {
       this.#failed(failure);

@@ -1,4 +1,4 @@
-/** What every Disk does. Run it with an empty directory of its own: `testDiskPort(name, make)`. */
+/** Conformance tests for `Disk`. Call `testDiskPort(name, make)` with an empty directory. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -20,7 +20,7 @@ export function testDiskPort(name: string, make: () => DiskUnderTest): void {
 }
 
 function testFiles(name: string, make: () => DiskUnderTest): void {
-  test(`${name} open() makes a file once and finds it again`, () => {
+  test(`${name} open() creates a file only once and can reopen it`, () => {
     const { disk, directory } = make();
     const path = `${directory}/file`;
     assert.equal(disk.exists(path), false);
@@ -31,7 +31,7 @@ function testFiles(name: string, make: () => DiskUnderTest): void {
     disk.open(path, 'existing').close();
   });
 
-  test(`${name} write() places bytes and read() says how many there were`, () => {
+  test(`${name} write() writes at an offset and read() returns the byte count`, () => {
     const { disk, directory } = make();
     const file = disk.open(`${directory}/file`, 'create');
     file.write(TEXT, 3);
@@ -49,7 +49,7 @@ function testFiles(name: string, make: () => DiskUnderTest): void {
 }
 
 function testDirectories(name: string, make: () => DiskUnderTest): void {
-  test(`${name} list() sorts names, files and directories, and only its own`, () => {
+  test(`${name} list() returns the direct children of a directory, sorted`, () => {
     const { disk, directory } = make();
     disk.makeDirectory(`${directory}/b/c`);
     disk.makeDirectory(`${directory}/b/c`);
@@ -59,7 +59,7 @@ function testDirectories(name: string, make: () => DiskUnderTest): void {
     assert.throws(() => disk.list(`${directory}/nowhere`), isDiskError(/^Cannot list/));
   });
 
-  test(`${name} rename() replaces its target and remove() needs one`, () => {
+  test(`${name} rename() replaces its target and remove() fails on a missing file`, () => {
     const { disk, directory } = make();
     for (const [path, byte] of [
       ['one', 1],
@@ -78,7 +78,7 @@ function testDirectories(name: string, make: () => DiskUnderTest): void {
     assert.throws(() => disk.readAll(`${directory}/two`), isDiskError(/^Cannot read/));
   });
 
-  test(`${name} syncSoon() reports on a later turn, a closed file too`, async () => {
+  test(`${name} syncSoon() completes asynchronously, even after close()`, async () => {
     const { disk, directory } = make();
     const file = disk.open(`${directory}/file`, 'create');
     file.write(TEXT, 0);

@@ -1,35 +1,35 @@
 import { must } from '../base/assert.ts';
 
-/** When to sync on the thread: always, never, or while the disk is fast. */
+/** When to sync inline, blocking the event loop: while the disk is fast, always, or never. */
 export type SyncMode = 'adaptive' | 'inline' | 'background';
 
 /** Weight of the newest sync in the average. */
 const WEIGHT = 1 / 16;
-/** Syncs remembered one by one. */
+/** Number of recent sync durations to keep. */
 const WINDOW = 100;
 
-/** A flush of at most so many entries has nobody behind it who would use the thread meanwhile. */
+/** A flush of at most this many entries indicates low load, when blocking costs little. */
 const FEW_ENTRIES = 2;
 
 /** Limits of the adaptive mode. */
 export interface SyncLimits {
-  /** Above this average the thread does not wait, or twice that for a few entries. */
+  /** Sync in the background if the average sync takes longer. Doubled for small flushes. */
   readonly syncInlineMaxMs: number;
-  /** One sync above this among the last hundred, and the thread does not wait. */
+  /** Sync in the background if any of the last hundred syncs took longer than this. */
   readonly syncInlineWorstMs: number;
 }
 
 /**
- * Off the thread, one sync in so many is made on it all the same: only those tell how long the disk
- * takes. What is measured off the thread holds two thread hops and the waiting for a turn of the
- * loop besides, several times the sync itself on a busy machine.
+ * After this many background syncs, one runs inline to measure the disk. Background timings are
+ * unsuitable, because they include thread switches and event loop delay, which on a busy machine
+ * take several times as long as the sync.
  */
 const PROBE_EVERY = 32;
 
 /**
- * Decides whether the next sync runs on the thread. Waiting is cheaper than two thread hops while
- * the disk is fast; a slow one would stop sockets and elections (hotpath.md D, E: +17 to 40 % off
- * the thread at 1 ms). Going back takes a run of fast probes, which is hysteresis enough.
+ * Decides whether the next sync runs inline or in the background. On a fast disk, blocking is
+ * cheaper than two thread switches. A slow disk would delay networking and elections (hotpath.md D,
+ * E: background syncs gain 17 to 40% at 1 ms). The moving average provides hysteresis.
  */
 export class SyncPolicy {
   readonly #mode: SyncMode;
@@ -39,7 +39,7 @@ export class SyncPolicy {
   #slow = 0;
   #averageMs = 0;
   #count = 0;
-  /** Syncs off the thread since the last one on it. */
+  /** Number of background syncs since the last inline sync. */
   #sinceProbe = 0;
 
   constructor(mode: SyncMode, limits: SyncLimits) {
@@ -47,15 +47,12 @@ export class SyncPolicy {
     this.#limits = limits;
   }
 
-  /** Moving average of a sync, milliseconds. */
+  /** Moving average of the sync duration, in milliseconds. */
   get averageMs(): number {
     return this.#averageMs;
   }
 
-  /**
-   * Whether the next sync, of `entries`, runs on the thread. The first ones do: that is how the
-   * disk is known.
-   */
+  /** Whether a sync of this many entries should run inline. The first does, to measure the disk. */
   isInline(entries: number): boolean {
     if (this.#mode !== 'adaptive') return this.#mode === 'inline';
     if (this.#slow > 0) return false;
@@ -64,7 +61,7 @@ export class SyncPolicy {
     return this.#averageMs <= limit || this.#sinceProbe >= PROBE_EVERY;
   }
 
-  /** Enters how long a sync took, on the thread or off it. */
+  /** Records the duration of an inline (`onThread`) or background sync. */
   record(ms: number, onThread: boolean): void {
     const worst = this.#limits.syncInlineWorstMs;
     const oldest = must(this.#recent[this.#at], () => `no sync ${this.#at}`);

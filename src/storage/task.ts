@@ -2,24 +2,24 @@ import type { Clock } from '../base/clock.ts';
 import type { DiskFile, SyncDone } from './disk.ts';
 import type { Cancellation } from './hash-file.ts';
 
-/** Starts to wait for something. `resume` is called on a later turn, with an error or null. */
+/** Starts an asynchronous operation and calls `resume` later, with an error or null. */
 export type Wait = (resume: SyncDone) => void;
 
 /**
- * Work over many turns of the event loop: a generator that yields what it waits for. A wait that
- * fails throws at its `yield`. After a cancellation only the `finally` blocks run.
+ * An asynchronous task, written as a generator that yields the operations it waits for. A failed
+ * operation throws at its `yield`. After cancellation, only the `finally` blocks run.
  */
 export type Task<T> = Generator<Wait, T, undefined>;
 
-/** How a task ended. */
+/** The result of a task, or its error. */
 export type Outcome<T> =
   | { readonly error: null; readonly result: T }
   | { readonly error: Error; readonly result: null };
 
-/** Told once, when a task is over. */
+/** Called once when a task finishes. */
 export type Done<T> = (outcome: Outcome<T>) => void;
 
-/** Runs `task` up to its first wait, and the rest on later turns. Cancelled, it calls nothing. */
+/** Starts `task` synchronously and calls `done` when it finishes, unless it was cancelled. */
 export function runTask<T>(task: Task<T>, cancellation: Cancellation, done: Done<T>): void {
   const advance = (error: Error | null): void => {
     let step: IteratorResult<Wait, T>;
@@ -40,7 +40,7 @@ export function runTask<T>(task: Task<T>, cancellation: Cancellation, done: Done
   advance(null);
 }
 
-/** Lets everything else have its turn. */
+/** Yields to the event loop, so that other work can run. */
 export function pause(clock: Clock): Wait {
   return (resume) => clock.defer(() => resume(null));
 }
@@ -50,7 +50,7 @@ export function synced(file: DiskFile): Wait {
   return (resume) => file.syncSoon(resume);
 }
 
-/** Lets one task after the other through. */
+/** Runs tasks one at a time. */
 export class Turnstile {
   readonly #clock: Clock;
   readonly #waiting: SyncDone[] = [];
@@ -60,7 +60,7 @@ export class Turnstile {
     this.#clock = clock;
   }
 
-  /** Runs `task` when all that came before are over. */
+  /** Runs `task` once no other task is running. */
   *pass<T>(task: () => Task<T>): Task<T> {
     while (this.#busy) yield (resume) => this.#waiting.push(resume);
     this.#busy = true;
