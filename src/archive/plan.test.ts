@@ -60,12 +60,15 @@ test('readBackupPlan() says which field is wrong, and what it must be', () => {
     [{ type: 'ftp' }, 'type: it must be s3 or file'],
     [{ interval: 'often' }, 'interval: it must be a duration such as 30s, 5m or 1h30m'],
     [{ vacuum: 'yes' }, 'vacuum: it must be true or false'],
-    [{ databases: [] }, 'databases: it must be a list of texts, such as ["main"]'],
+    [{ databases: [] }, 'databases: it must be a list of strings, such as ["main"]'],
     [{ sub: { ...BUCKET, bucket: '$NO' } }, 'sub: bucket: the variable NO is not set'],
     [{ sub: { ...BUCKET, bucket: '$EMPTY' } }, 'sub: bucket: it is missing'],
     [{ sub: { ...BUCKET, endpoint: 'a b' } }, 'sub: endpoint: it must be an address such as'],
-    [{ nocompress: true }, 'nocompress: there is no such field; there are version, type, sub,'],
     [{ type: 'gcs' }, 'type: Google Cloud Storage is supported only through its S3 API'],
+    [
+      { nocompress: true },
+      'nocompress: there is no such field; valid fields are version, type, sub,',
+    ],
   ];
   for (const [change, reason] of cases) {
     assert.throws(

@@ -11,7 +11,7 @@ import {
   withoutScheme,
 } from './address.ts';
 
-test('parseAddress() takes apart what formatAddress() puts together', () => {
+test('parseAddress() reverses formatAddress()', () => {
   for (const address of ['db1:4001', '10.0.0.1:0', '[::1]:65535']) {
     const parts = parseAddress(address);
     assert(parts !== null);
@@ -21,7 +21,7 @@ test('parseAddress() takes apart what formatAddress() puts together', () => {
     assert.equal(parseAddress(malformed), null, malformed);
 });
 
-test('isLoopback() and isWildcard() know their addresses', () => {
+test('isLoopback() and isWildcard() classify addresses', () => {
   assert.deepEqual(
     ['127.0.0.1:1', '127.9.9.9:1', 'localhost:1', '[::1]:1', '10.0.0.1:1', '0.0.0.0:1', 'h:1'].map(
       isLoopback,
@@ -31,7 +31,7 @@ test('isLoopback() and isWildcard() know their addresses', () => {
   assert.deepEqual(['0.0.0.0:1', '[::]:1', '127.0.0.1:1'].map(isWildcard), [true, true, false]);
 });
 
-test('clientUrl() has the scheme that a client address says', () => {
+test('clientUrl() uses the scheme of the client address', () => {
   const secure = secureClientAddress('db1:4001');
   assert.equal(clientUrl('db1:4001'), 'http://db1:4001');
   assert.equal(clientUrl(secure), 'https://db1:4001');

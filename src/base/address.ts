@@ -2,7 +2,7 @@ import type { Address } from './ids.ts';
 
 const HTTPS = 'https://';
 
-/** Where to listen or dial; the host is without brackets. */
+/** A parsed network address. An IPv6 host has no brackets. */
 export interface HostPort {
   readonly host: string;
   readonly port: number;
@@ -17,15 +17,12 @@ export function parseAddress(address: Address): HostPort | null {
   return port > 65535 ? null : { host, port };
 }
 
-/** The other way round. */
+/** Formats an address as `host:port` or `[ipv6]:port`. */
 export function formatAddress({ host, port }: HostPort): Address {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/**
- * The URL of a node from its client address. That is `host:port`, with `https://` before it when
- * clients reach the node over TLS.
- */
+/** Returns the URL for a node's client address, which is `host:port` or `https://host:port`. */
 export function clientUrl(clientAddress: Address): string {
   return clientAddress.startsWith(HTTPS) ? clientAddress : `http://${clientAddress}`;
 }
@@ -35,18 +32,18 @@ export function secureClientAddress(address: Address): Address {
   return HTTPS + address;
 }
 
-/** `host:port` of a client address. */
+/** Returns a client address as `host:port`, without any `https://` prefix. */
 export function withoutScheme(clientAddress: Address): Address {
   return clientAddress.startsWith(HTTPS) ? clientAddress.slice(HTTPS.length) : clientAddress;
 }
 
-/** Whether only this machine reaches an address. */
+/** Whether an address is a loopback address, reachable only from this machine. */
 export function isLoopback(address: Address): boolean {
   const { host } = parseAddress(address) ?? { host: '' };
   return host === 'localhost' || host === '::1' || host.startsWith('127.');
 }
 
-/** Whether an address means every interface of the machine, and so no place to connect to. */
+/** Whether an address means all interfaces. Other machines cannot connect to such an address. */
 export function isWildcard(address: Address): boolean {
   const { host } = parseAddress(address) ?? { host: '' };
   return host === '0.0.0.0' || host === '::';

@@ -1,7 +1,8 @@
 /**
- * Fails when `condition` does not hold: a programmer error, never an operating one.
+ * Checks an invariant. Use it for programming errors, not for expected runtime failures.
  *
- * Stays on in production. The message is built only when needed and carries the numbers.
+ * Assertions stay enabled in production. The message is built only on failure and should include
+ * the relevant values.
  *
  * @throws {AssertionError} when `condition` is false
  */
@@ -9,7 +10,7 @@ export function assert(condition: boolean, message: () => string): asserts condi
   if (!condition) throw new AssertionError(message());
 }
 
-/** Returns `value`, which an invariant says is there. Fails an assertion when it is not. */
+/** Asserts that `value` is neither null nor undefined, and returns it. */
 export function must<T>(value: T | null | undefined, message: () => string): T {
   if (value === null || value === undefined) throw new AssertionError(message());
   return value;
@@ -20,7 +21,7 @@ export function unreachable(value: never): never {
   throw new AssertionError(`Reached an impossible case: ${JSON.stringify(value)}`);
 }
 
-/** A broken invariant of our own. The process must stop: its state can no longer be trusted. */
+/** A violated internal invariant. The process must stop, because its state may be corrupt. */
 export class AssertionError extends Error {
   override readonly name = 'AssertionError';
 }

@@ -40,7 +40,7 @@ test('ByteReader reads back whatever ByteWriter wrote', () => {
   fc.assert(property, { numRuns: 300, seed: 1 });
 });
 
-test('ByteReader never throws on arbitrary bytes, and says when there were too few', () => {
+test('ByteReader never throws on arbitrary bytes and reports truncated input', () => {
   const property = fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
     const reader = new ByteReader(bytes);
     reader.text();
@@ -59,7 +59,7 @@ test('varint() refuses an encoding beyond the safe integers', () => {
   assert.equal(reader.failed, true);
 });
 
-test('decodeText() keeps a leading U+FEFF: it is data, not a mark of ours', () => {
+test('decodeText() keeps a leading U+FEFF', () => {
   assert.equal(decodeText(encodeText('\uFEFFa')), '\uFEFFa');
 });
 

@@ -1,8 +1,8 @@
 /**
- * Bytes in and out, little endian, no BigInt on the hot path.
+ * Little-endian binary encoding and decoding, without BigInt on the hot path.
  *
- * Writers grow by doubling and hand out views of their own memory; readers never throw on remote
- * input: they turn `failed` on and return zeros, and the caller checks once at the end.
+ * Writers double their buffer as needed and return views of it. Readers never throw on malformed
+ * input: they set `failed` and return zeros, and the caller checks `failed` once at the end.
  */
 
 const textEncoder = new TextEncoder();
@@ -12,7 +12,7 @@ const TWO_32 = 4294967296;
 /** Up to this many bytes a loop is faster than `set` with a view (measured: 40 to 60). */
 export const LOOP_BYTES_MAX = 48;
 
-/** An empty byte string that everybody may share. */
+/** A shared empty byte array. */
 export const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /** UTF-8 bytes of `text`. */
@@ -26,8 +26,8 @@ export function decodeText(bytes: Uint8Array): string {
 }
 
 /**
- * Of longer texts V8 hashes only the length: a Map or Set would compare all texts of one length
- * with each other.
+ * V8 hashes longer strings by their length only, so a Map or Set lookup would compare the key with
+ * every string of the same length.
  */
 export const HASHED_LENGTH_MAX = 16_383;
 
@@ -38,14 +38,14 @@ export function equalBytes(left: Uint8Array, right: Uint8Array): boolean {
   return true;
 }
 
-/** `bytes` as hexadecimal digits. */
+/** Encodes `bytes` as a hexadecimal string. */
 export function toHex(bytes: Uint8Array): string {
   let text = '';
   for (const byte of bytes) text += byte.toString(16).padStart(2, '0');
   return text;
 }
 
-/** The bytes of hexadecimal digits; what is none counts as 0. */
+/** Decodes a hexadecimal string. A pair of characters that cannot be parsed becomes 0. */
 export function fromHex(hex: string): Uint8Array {
   const bytes = new Uint8Array(hex.length / 2);
   for (let at = 0; at < bytes.length; at++) {
@@ -54,7 +54,7 @@ export function fromHex(hex: string): Uint8Array {
   return bytes;
 }
 
-/** Integers in (-SMALL_END, SMALL_END) can be `small`: their zigzag form is a safe integer. */
+/** Exclusive bound on the magnitude of `small` values, so that their zigzag form is exact. */
 export const SMALL_END = 4_503_599_627_370_496;
 
 /** Builds a byte string; integers are little endian. */
@@ -73,12 +73,12 @@ export class ByteWriter {
     return this.#length;
   }
 
-  /** Forgets what was written and keeps the memory: views handed out before become invalid. */
+  /** Empties the writer and reuses its buffer. Views returned earlier become invalid. */
   reset(): void {
     this.cut(0);
   }
 
-  /** Forgets all but the first `length` bytes. */
+  /** Truncates the output to `length` bytes. */
   cut(length: number): void {
     this.#length = length;
   }
@@ -103,7 +103,7 @@ export class ByteWriter {
     return this;
   }
 
-  /** A non-negative safe integer in eight bytes. */
+  /** Writes a non-negative safe integer in eight bytes. */
   u53(value: number): this {
     this.#room(8);
     this.#view.setUint32(this.#length, value % TWO_32, true);
@@ -126,7 +126,7 @@ export class ByteWriter {
     return this;
   }
 
-  /** A non-negative safe integer, 7 bits a byte, least significant first (LEB128). */
+  /** Writes a non-negative safe integer as LEB128: 7 bits per byte, least significant first. */
   varint(value: number): this {
     this.#room(8);
     let rest = value;
@@ -138,7 +138,7 @@ export class ByteWriter {
     return this;
   }
 
-  /** An integer within `SMALL_END`, short where it is near 0 (zigzag). */
+  /** Writes a signed integer as a zigzag varint. Its magnitude must be below `SMALL_END`. */
   small(value: number): this {
     return this.varint(value < 0 ? value * -2 - 1 : value * 2);
   }
@@ -150,7 +150,7 @@ export class ByteWriter {
     return this;
   }
 
-  /** `length` bytes of `bytes` from `start` on. */
+  /** Writes `length` bytes of `bytes`, starting at offset `start`. */
   part(bytes: Uint8Array, start: number, length: number): this {
     if (length > LOOP_BYTES_MAX) return this.raw(bytes.subarray(start, start + length));
     this.#room(length);
@@ -159,17 +159,17 @@ export class ByteWriter {
     return this;
   }
 
-  /** A varint length and the bytes. */
+  /** Writes a varint length followed by the bytes. */
   blob(bytes: Uint8Array): this {
     return this.varint(bytes.length).raw(bytes);
   }
 
-  /** What `other` has written, as a `blob`. */
+  /** Writes the contents of another writer, prefixed with their length. */
   blobOf(other: ByteWriter): this {
     return this.varint(other.#length).part(other.#bytes, 0, other.#length);
   }
 
-  /** A varint length in bytes and the UTF-8 text. */
+  /** Writes a string as a varint byte length followed by UTF-8. */
   text(text: string): this {
     const worst = text.length * 3;
     this.#room(8 + worst);
@@ -213,7 +213,7 @@ export class ByteWriter {
 /** Reads a byte string; never throws on short input, see `failed`. */
 export class ByteReader {
   readonly #bytes: Uint8Array;
-  /** Made when it is needed: most byte strings are short, and made of bytes. */
+  /** Created lazily, because most inputs are short and are read byte by byte. */
   #view: DataView | null = null;
   #at: number;
   #failed = false;
@@ -223,7 +223,7 @@ export class ByteReader {
     this.#at = at;
   }
 
-  /** True once something was read beyond the end or could not be what it says. */
+  /** True after a read past the end of the input or of an invalid value. */
   get failed(): boolean {
     return this.#failed;
   }
@@ -238,7 +238,7 @@ export class ByteReader {
     return this.#bytes.length - this.#at;
   }
 
-  /** Marks the input as unusable, for a caller that found an impossible value. */
+  /** Marks the input as malformed. Callers use it when they decode an invalid value. */
   fail(): void {
     this.#failed = true;
   }
@@ -299,7 +299,7 @@ export class ByteReader {
     return this.#take(length) ? this.#bytes.subarray(this.#at - length, this.#at) : NO_BYTES;
   }
 
-  /** A view of a byte string with a varint length before it. */
+  /** Reads a varint length and returns a view of that many bytes. */
   blob(): Uint8Array {
     return this.raw(this.varint());
   }

@@ -18,14 +18,14 @@ export interface ChainPolicy {
   readonly minimum: number;
   /**
    * If the chain is stopped in this epoch and its last members have been removed from the cluster,
-   * it goes on from the node with the newest log. Acknowledged writes may be lost. 0: never.
+   * it restarts from the node with the newest log. Acknowledged writes may be lost. 0 disables it.
    */
   readonly restartEpoch: number;
 }
 
 /** The nodes that a chain has now. */
 export interface ChainView {
-  /** Grows with every change of the members. */
+  /** Increases with every membership change. */
   readonly epoch: number;
   /** The members, from head to tail. */
   readonly order: readonly NodeId[];
@@ -53,14 +53,14 @@ const NAMES_MAX = 255;
 export function checkPolicy(given: unknown): void {
   const names = Object.keys(DEFAULT_POLICY).join(', ');
   if (typeof given !== 'object' || given === null || Array.isArray(given))
-    throw refusal(`chain is an object with some of ${names}`);
+    throw refusal(`chain must be an object; its fields are ${names}`);
   for (const [name, value] of Object.entries(given)) {
     if (!Object.hasOwn(DEFAULT_POLICY, name))
-      throw refusal(`there is no "chain.${name}"; there are ${names}`);
+      throw refusal(`there is no "chain.${name}"; valid fields are ${names}`);
     if (name === 'order' || name === 'zones') {
-      if (!isNames(value)) throw refusal(`chain.${name} is a list of different names`);
+      if (!isNames(value)) throw refusal(`chain.${name} must be a list of different names`);
     } else if (!Number.isSafeInteger(value) || value < 0)
-      throw refusal(`chain.${name} is an integer, 0 or more`);
+      throw refusal(`chain.${name} must be an integer, 0 or more`);
   }
 }
 

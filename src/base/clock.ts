@@ -1,21 +1,18 @@
-/** A timer that can be taken back. */
+/** A timer that can be cancelled. */
 export interface Timer {
   cancel(): void;
 }
 
-/** Time as the rooms that drive see it; the simulator has a virtual twin. */
+/** The source of time and scheduling. The simulator provides a virtual implementation. */
 export interface Clock {
-  /** Monotonic milliseconds with fractions; never decreases; unrelated to the calendar. */
+  /** Returns monotonic time in fractional milliseconds, unrelated to wall-clock time. */
   now(): number;
-  /** Milliseconds since 1970 by the machine's calendar; may jump. */
+  /** Returns wall-clock time in milliseconds since the Unix epoch. It may jump. */
   calendar(): number;
   /** Calls `fire` once after at least `delayMs`. */
   after(delayMs: number, fire: () => void): Timer;
-  /** Calls `run` once after the events of this turn of the loop were delivered. */
+  /** Calls `run` after all events of the current event loop turn have been handled. */
   defer(run: () => void): void;
-  /**
-   * Calls `run` once after the event that is being delivered, before the next one: for what gains
-   * nothing by waiting for others.
-   */
+  /** Calls `run` right after the current event. Use it for work that does not need batching. */
   soon(run: () => void): void;
 }

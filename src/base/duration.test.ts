@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { formatDuration, parseDuration } from './duration.ts';
 
-test('parseDuration() reads what Go writes', () => {
+test('parseDuration() parses Go durations', () => {
   const cases: readonly (readonly [string, number])[] = [
     ['0', 0],
     ['+0', 0],
@@ -24,7 +24,7 @@ test('parseDuration() reads what Go writes', () => {
   for (const [text, milliseconds] of cases) assert.equal(parseDuration(text), milliseconds, text);
 });
 
-test('parseDuration() refuses what Go refuses, and long texts', () => {
+test('parseDuration() rejects invalid Go durations and overlong strings', () => {
   for (const text of [
     '',
     '3',
@@ -48,7 +48,7 @@ test('parseDuration() refuses what Go refuses, and long texts', () => {
   assert.equal(typeof parseDuration('2562047h'), 'number');
 });
 
-test('formatDuration() writes what Go writes', () => {
+test('formatDuration() formats durations like Go', () => {
   const cases: readonly (readonly [number, string])[] = [
     [0, '0s'],
     [0.000143, '143ns'],

@@ -13,15 +13,15 @@ const UNIT_NS: Readonly<Record<string, number>> = {
 /** Go keeps a duration in a signed 64-bit count of nanoseconds. */
 const NANOSECONDS_MAX = 2 ** 63;
 
-/** Longer ones say nothing more, and `SHAPE` takes time with the square of their length. */
+/** Maximum length of a duration string, because matching `SHAPE` takes quadratic time. */
 const LENGTH_MAX = 64;
 
 const SHAPE = /^[-+]?(?:(?:\d+\.?\d*|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+$/;
 const PART = /(\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h)/g;
 
 /**
- * Milliseconds of a duration as Go writes it (`300ms`, `1.5h`, `2h45m`, `0`), with its fractions;
- * null when Go would refuse it, or when it has more than 64 characters.
+ * Parses a Go duration (`300ms`, `1.5h`, `2h45m`, `0`) into fractional milliseconds. Returns null
+ * if Go would reject it or if it is longer than 64 characters.
  */
 export function parseDuration(text: string): number | null {
   if (/^[-+]?0$/.test(text)) return 0;

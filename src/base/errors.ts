@@ -1,15 +1,15 @@
 /**
- * The closed set of operating errors. Each protocol in `serve` has a `Record<ErrorCode, …>` to its
- * own status, so a new code does not compile until every protocol has one.
+ * The codes of all expected runtime errors. Each protocol in `serve` maps them to its own statuses
+ * with a `Record<ErrorCode, …>`, so a new code does not compile until every protocol handles it.
  */
 export type ErrorCode =
   /** The request itself is malformed: nothing was done. */
   | 'invalid-request'
-  /** A web page of somebody else asks: nothing was done. */
+  /** The request comes from a web page whose origin is not allowed: nothing was done. */
   | 'forbidden'
   /** The user is unknown, or may not do this: nothing was done. */
   | 'unauthorized'
-  /** The request is for a host that this node is not: nothing was done. */
+  /** The request names a host that this node does not serve: nothing was done. */
   | 'wrong-host'
   /** A configured limit was exceeded: nothing was done. */
   | 'too-large'
@@ -19,19 +19,19 @@ export type ErrorCode =
   | 'not-leader'
   /** No leader is known: nothing was done. */
   | 'no-leader'
-  /** Nothing was done before the time given ran out. */
+  /** The request timed out: nothing was done. */
   | 'timeout'
-  /** The leader was lost, or time ran out, once the write was handed over: it may happen or not. */
+  /** The leader was lost or a timeout expired after the write was submitted. It may commit. */
   | 'unknown-outcome'
-  /** The transaction to go on with is over, and nothing of it happened. */
+  /** The transaction has already ended, and none of its changes were committed. */
   | 'transaction-ended'
-  /** The request was executed before, and its reply is not kept. */
+  /** The request was already executed, but its response is no longer stored. */
   | 'already-done'
-  /** Whether the request was executed before is not known any more; it was not executed now. */
+  /** The request is too old to check whether it already ran. It was not executed this time. */
   | 'forgotten'
-  /** The changes that are asked for are not recorded, or not kept any more. */
+  /** The requested changes were not recorded or are no longer retained. */
   | 'not-kept'
-  /** Known not to have happened: another entry took its place. */
+  /** The write did not commit: another entry replaced it in the log. */
   | 'superseded'
   /** A read could not be answered within the staleness it allows. */
   | 'stale-read'
@@ -47,7 +47,7 @@ export type ErrorCode =
   | 'not-member'
   /** The other side belongs to another cluster. */
   | 'wrong-cluster'
-  /** The other side knows this id with another data directory. */
+  /** The other node knows this node id with a different data directory. */
   | 'wrong-incarnation'
   /** A file or peer has a format or version this build does not read. */
   | 'wrong-version'
@@ -55,28 +55,28 @@ export type ErrorCode =
   | 'locked'
   /** An address cannot be listened on. */
   | 'address'
-  /** The disk refused a write: the node stops. */
+  /** A disk operation failed. A failed write stops the node. */
   | 'disk'
-  /** There is no space left: writes are refused until there is. */
+  /** The disk is full. Writes are rejected until space is available. */
   | 'disk-full'
-  /** Stored bytes are not what was written. */
+  /** Stored data is damaged. */
   | 'corrupt'
-  /** A majority holds another state than this node, which answers nothing from its own. */
+  /** This node's data differs from the majority's, so the node does not serve it. */
   | 'diverged'
-  /** This node has no data of the database: nothing was done, another node can be asked. */
+  /** This node has no copy of the database: nothing was done. Try another node. */
   | 'no-data'
   /** There is no database of this name: nothing was done. */
   | 'unknown-database'
-  /** The database is being replaced by another one: nothing was done, that one can be asked. */
+  /** The database is being replaced: nothing was done. Retry on its replacement. */
   | 'moved'
   /** Another database, user or token has this name: nothing was done. */
   | 'name-taken'
-  /** The database engine reported an error of the statement. */
+  /** The database engine reported an error in the statement. */
   | 'sql'
   /** The configuration given by the user cannot be used. */
   | 'configuration';
 
-/** An operating error: expected to happen, caught by someone, told to the user. */
+/** An expected runtime error, which is caught and reported to the user. */
 export class QuorliteError extends Error {
   override readonly name = 'QuorliteError';
   readonly code: ErrorCode;
@@ -94,12 +94,12 @@ export class QuorliteError extends Error {
   }
 }
 
-/** The code of an error in the manner of libSQL's: `NO_LEADER`. */
+/** Returns an error's code in libSQL style, such as `NO_LEADER`. */
 export function libsqlCodeOf({ code }: QuorliteError): string {
   return code.toUpperCase().replaceAll('-', '_');
 }
 
-/** The text of anything that was thrown. */
+/** Returns the message of any thrown value. */
 export function messageOf(cause: unknown): string {
   return cause instanceof Error ? cause.message : String(cause);
 }

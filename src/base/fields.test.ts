@@ -7,7 +7,7 @@ function parse(text: string): Fields {
   return Fields.parse(() => text, 'the file', { PORT: '4002', HOST: 'a', WORD: 'x"y' });
 }
 
-test('parse() puts variables into texts and in the place of numbers', () => {
+test('parse() expands variables in strings and in place of numbers', () => {
   const fields = parse('{"port": ${PORT}, "other": "$PORT", "word": "$WORD", "list": ["$HOST:1"]}');
   assert.equal(fields.port('port', 1), 4002);
   assert.equal(fields.port('other', 1), 4002);
@@ -16,7 +16,7 @@ test('parse() puts variables into texts and in the place of numbers', () => {
   fields.finish();
 });
 
-test('parse() quotes nothing of a text that it cannot read', () => {
+test('parse() does not quote malformed input in its error', () => {
   for (const text of ['{"password": secret}', '{"password": "secret" 1}', '{"p": secretsecret}']) {
     assert.throws(
       () => parse(text),
@@ -26,7 +26,7 @@ test('parse() quotes nothing of a text that it cannot read', () => {
   }
 });
 
-test('parse() says why there is no text', () => {
+test('parse() reports why the file cannot be read', () => {
   const read = (): never => {
     throw new Error('it is gone');
   };
@@ -36,7 +36,7 @@ test('parse() says why there is no text', () => {
   });
 });
 
-test('port() refuses what is no port', () => {
+test('port() rejects invalid ports', () => {
   for (const port of [0, 65_536, 1.5, '"a"', '""', true]) {
     assert.throws(() => parse(`{"port": ${port}}`).port('port', 1), {
       message: 'Cannot use the file: port: it must be a number from 1 to 65535',

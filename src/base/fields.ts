@@ -1,18 +1,18 @@
 import { parseDuration } from './duration.ts';
 import { messageOf, QuorliteError } from './errors.ts';
 
-/** Variables of the environment. */
+/** Environment variables. */
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 type Values = Readonly<Record<string, unknown>>;
 
 /**
- * An object of a configuration file in JSON. Each field is taken by its name; `finish` refuses the
- * others. Errors name the file and the field, and what it must be.
+ * Reads and validates an object in a JSON configuration file. Fields are read by name, and `finish`
+ * rejects any that were not read. Errors name the file, the field and the expected value.
  */
 export class Fields {
   readonly #values: Values;
-  /** What errors begin with: the file, and the object within it. */
+  /** The prefix of error messages: the file name and the object's path within the file. */
   readonly #place: string;
   readonly #environment: Environment;
   readonly #taken = new Set<string>();
@@ -25,8 +25,8 @@ export class Fields {
   }
 
   /**
-   * The object that the text of `read` is. Variables may also stand in the place of numbers. Errors
-   * quote nothing of the text: there are passwords in it.
+   * Parses the JSON returned by `read`. Environment variables outside strings are expanded first,
+   * so they can supply numbers. Errors never quote the file, because it may contain passwords.
    */
   static parse(read: () => string, place: string, environment: Environment): Fields {
     let text: string;
@@ -48,35 +48,35 @@ export class Fields {
     }
   }
 
-  /** Refuses files of a later format. */
+  /** Throws unless the `version` field is 1 or absent. */
   version(): void {
     if ((this.#take('version') ?? 1) !== 1) throw this.refusal('version', 'it must be 1');
   }
 
-  /** A text, in which `$NAME` and `${NAME}` are variables; without `missing` it is needed. */
+  /** Reads a string and expands `$NAME` and `${NAME}`. Required unless `missing` is given. */
   text(name: string, missing?: string): string {
     const value = this.#take(name) ?? missing ?? '';
-    if (typeof value !== 'string') throw this.refusal(name, 'it must be a text');
+    if (typeof value !== 'string') throw this.refusal(name, 'it must be a string');
     const text = this.#expand(name, value);
     if (text === '' && missing === undefined) throw this.refusal(name, 'it is missing');
     return text;
   }
 
-  /** True or false; false when it is missing. */
+  /** Reads a boolean, which defaults to false. */
   flag(name: string): boolean {
     const value = this.#take(name) ?? false;
     if (typeof value !== 'boolean') throw this.refusal(name, 'it must be true or false');
     return value;
   }
 
-  /** Milliseconds of a text such as `1h30m`. */
+  /** Reads a positive duration such as `1h30m` and returns it in milliseconds. */
   duration(name: string, missing?: string): number {
     const milliseconds = parseDuration(this.text(name, missing)) ?? 0;
     if (milliseconds > 0) return milliseconds;
     throw this.refusal(name, 'it must be a duration such as 30s, 5m or 1h30m');
   }
 
-  /** Milliseconds of a text such as `200ms`, or of nanoseconds, as Go writes them. */
+  /** Reads a Go duration, such as `200ms` or a number of nanoseconds, as milliseconds. */
   milliseconds(name: string, missing: number): number {
     const value = this.#take(name);
     if (value === undefined) return missing;
@@ -85,14 +85,14 @@ export class Fields {
     throw this.refusal(name, 'it must be a duration such as "200ms", or a number of nanoseconds');
   }
 
-  /** A number from 0 on. */
+  /** Reads a non-negative integer. `missing` is the default. */
   count(name: string, missing: number): number {
     const value = this.#take(name) ?? missing;
     if (Number.isInteger(value) && Number(value) >= 0) return Number(value);
-    throw this.refusal(name, 'it must be a number from 0 on');
+    throw this.refusal(name, 'it must be a non-negative integer');
   }
 
-  /** A port, as a number or a text with a variable. */
+  /** Reads a port, given as a number or as a string that may contain variables. */
   port(name: string, missing: number): number {
     const value = this.#take(name) ?? missing;
     const port = typeof value === 'string' ? Number(this.#expand(name, value)) : value;
@@ -100,40 +100,40 @@ export class Fields {
     throw this.refusal(name, 'it must be a number from 1 to 65535');
   }
 
-  /** One or more texts; null when it is missing. */
+  /** Reads a string or a non-empty list of strings. Returns null if the field is absent. */
   texts(name: string): readonly string[] | null {
     const value = this.#take(name) ?? null;
     if (value === null) return null;
     const list: readonly unknown[] = Array.isArray(value) ? value : [value];
     if (list.length > 0 && list.every((one) => typeof one === 'string'))
       return list.map((one) => this.#expand(name, one));
-    throw this.refusal(name, 'it must be a list of texts, such as ["main"]');
+    throw this.refusal(name, 'it must be a list of strings, such as ["main"]');
   }
 
-  /** An object within this one; without `missing` it is needed. */
+  /** Reads a nested object. It is required unless a default is given in `missing`. */
   fields(name: string, missing?: Values): Fields {
     return new Fields(this.#take(name) ?? missing, `${this.#place}: ${name}`, this.#environment);
   }
 
-  /** Whether there is such a field; it is not taken. */
+  /** Whether the field exists. Does not mark it as read. */
   has(name: string): boolean {
     return Object.hasOwn(this.#values, name);
   }
 
-  /** Takes fields that change nothing here. */
+  /** Marks fields as read, so that they are accepted but have no effect. */
   ignore(...names: readonly string[]): void {
     for (const name of names) this.#take(name);
   }
 
-  /** @throws {QuorliteError} `configuration` when there are other fields than those taken */
+  /** @throws {QuorliteError} `configuration` if the object has a field that was not read */
   finish(): void {
     const known = [...this.#taken];
     const unknown = Object.keys(this.#values).find((name) => !known.includes(name));
     if (unknown !== undefined)
-      throw this.refusal(unknown, `there is no such field; there are ${known.join(', ')}`);
+      throw this.refusal(unknown, `there is no such field; valid fields are ${known.join(', ')}`);
   }
 
-  /** The error for a field that cannot be used. */
+  /** Creates the error for an invalid field. */
   refusal(name: string, reason: string): QuorliteError {
     return wrong(`${this.#place}: ${name}: ${reason}`);
   }

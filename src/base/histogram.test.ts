@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { BOUNDS_MS, Histogram } from './histogram.ts';
 
-test('observe() counts in the class whose upper bound is the first that is not less', () => {
+test('observe() counts a value in the first bucket whose bound it does not exceed', () => {
   const histogram = new Histogram();
   for (const ms of [0, 0.05, 0.06, 30_000, 30_001, Infinity]) histogram.observe(ms);
   const used = [...histogram.counts.entries()].filter(([, count]) => count > 0);

@@ -1,17 +1,17 @@
 /**
- * Upper bounds of the classes of every histogram, milliseconds: from a read of one row to the
- * longest request that is allowed without being asked for.
+ * Upper bounds of the histogram buckets in milliseconds. They range from a single-row read to the
+ * default request timeout.
  */
 export const BOUNDS_MS: readonly number[] = [
   0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10_000, 30_000,
 ];
 
 /**
- * How long things took. To count one takes some nanoseconds, so it can be done for each request;
- * `observe` of the package prom-client takes half a microsecond.
+ * A histogram of durations. Recording a value takes a few nanoseconds, compared with about 500 in
+ * prom-client, so it can be done for every request.
  */
 export class Histogram {
-  /** How many were in each class, and behind them those that took longer. */
+  /** The count of each bucket. The last element counts values above the highest bound. */
   readonly counts: Float64Array = new Float64Array(BOUNDS_MS.length + 1);
   sumMs = 0;
 

@@ -1,14 +1,14 @@
 /** A node's name, chosen by the operator, unique in a cluster, stable over restarts. */
 export type NodeId = string;
 
-/** Sixteen random hexadecimal digits made with a data directory: a wiped node has another one. */
+/** A data directory's id: 16 random hexadecimal digits. It changes when the node is wiped. */
 export type Incarnation = string;
 
-/** Thirty-two hexadecimal digits made when a cluster is bootstrapped. */
+/** A cluster's id: 32 hexadecimal digits, generated when the cluster is bootstrapped. */
 export type ClusterId = string;
 
-/** One replicated sequence of entries. Group 0 is the catalog. */
+/** The id of a replication group, which has its own log. Group 0 is the catalog. */
 export type GroupId = number;
 
-/** `host:port`. */
+/** A network address in the form `host:port`. */
 export type Address = string;

@@ -1,10 +1,10 @@
 import { messageOf, QuorliteError } from './errors.ts';
 import type { Address } from './ids.ts';
 
-/** Who connects to an address. */
+/** Whether a listener serves clients or other nodes. */
 export type Callers = 'clients' | 'peers';
 
-/** What to do about an address that cannot be listened on, by the system's code. */
+/** Advice for the operator when listening fails, keyed by system error code. */
 const ADVICE: Readonly<Record<string, string>> = {
   EADDRINUSE:
     'another process uses this port; stop it (perhaps it is this node, running already) ' +
@@ -13,17 +13,17 @@ const ADVICE: Readonly<Record<string, string>> = {
     'this machine has no such address; listen on one of its own, or on 0.0.0.0, ' +
     'and advertise the address others reach it by',
   EACCES: 'ports below 1024 need privileges; choose a higher one',
-  ENOTFOUND: 'the host name is not known here; use an IP address or fix the name',
+  ENOTFOUND: 'the host name cannot be resolved; use an IP address or fix the name',
 };
 
-/** Says what to do when `address` cannot be listened on. */
+/** Creates the error for a failure to listen on `address`, with advice on how to fix it. */
 export function listenError(callers: Callers, address: Address, cause: unknown): QuorliteError {
   const code = cause instanceof Error && 'code' in cause ? String(cause.code) : '';
   const message = `Cannot listen for ${callers} on ${address}: ${ADVICE[code] ?? messageOf(cause)}`;
   return new QuorliteError('address', message, { cause });
 }
 
-/** The error of an address that cannot be parsed. */
+/** Creates the error for a listen address that cannot be parsed. */
 export function malformedAddress(callers: Callers, address: Address): QuorliteError {
   return listenError(callers, address, 'it is not of the form host:port or [ipv6]:port');
 }

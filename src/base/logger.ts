@@ -1,10 +1,10 @@
-/** Structured fields of a line for people. */
+/** The structured fields of a log message. */
 export type LogFields = Readonly<Record<string, unknown>>;
 
-/** Writes one line; absent when its level is off, so that `logger.debug?.(…)` builds nothing. */
+/** Logs one message. Undefined for disabled levels, so `logger.debug?.(…)` costs nothing. */
 export type LogLine = (message: string, fields?: LogFields) => void;
 
-/** Lines for people. The journal is something else: the log on disk. */
+/** Writes diagnostic messages for operators. Unrelated to the replicated log. */
 export interface Logger {
   readonly debug: LogLine | undefined;
   readonly info: LogLine | undefined;
@@ -14,7 +14,7 @@ export interface Logger {
   child(fields: LogFields): Logger;
 }
 
-/** A logger that says nothing. */
+/** A logger that discards all messages. */
 export const silentLogger: Logger = {
   debug: undefined,
   info: undefined,

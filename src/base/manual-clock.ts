@@ -1,6 +1,6 @@
 import type { Clock, Timer } from './clock.ts';
 
-/** A clock that tests move by hand; deferred calls run when it is asked to. */
+/** A clock for tests. Time advances and deferred callbacks run only when the test requests it. */
 export class ManualClock implements Clock {
   #now = 0;
   readonly #deferred: (() => void)[] = [];
@@ -32,18 +32,18 @@ export class ManualClock implements Clock {
     this.defer(run);
   }
 
-  /** Runs what was deferred, and what that defers, until nothing is left. */
+  /** Runs deferred callbacks, including newly deferred ones, until none is left. */
   settle(): void {
     for (let next = this.#deferred.shift(); next !== undefined; next = this.#deferred.shift())
       next();
   }
 
-  /** The code under test takes so long: time goes on and nothing else happens. */
+  /** Advances the time without firing timers, to simulate a blocking operation. */
   pass(ms: number): void {
     this.#now += ms;
   }
 
-  /** Moves time on, firing timers in order. */
+  /** Advances the time, firing timers in order. */
   advance(ms: number): void {
     const end = this.#now + ms;
     for (;;) {

@@ -23,7 +23,7 @@ const CASES = [
   ['{}', '{"__proto__":{"a":1}}', '{"__proto__":{"a":1}}'],
 ] as const;
 
-test('mergePatch() gives what the RFC says', () => {
+test('mergePatch() matches the examples in RFC 7396', () => {
   for (const [target, patch, result] of CASES)
     assert.equal(JSON.stringify(mergePatch(JSON.parse(target), JSON.parse(patch))), result, patch);
 });

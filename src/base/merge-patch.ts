@@ -1,6 +1,6 @@
 /**
- * `target` with the changes of a JSON Merge Patch: objects are merged, null removes a field, and
- * everything else takes the place of what was there. https://www.rfc-editor.org/rfc/rfc7396
+ * Returns `target` with a JSON Merge Patch applied: objects are merged, null removes a field, and
+ * any other value replaces the old one. https://www.rfc-editor.org/rfc/rfc7396
  */
 export function mergePatch(target: unknown, patch: unknown): unknown {
   if (!isObject(patch)) return patch;

@@ -12,7 +12,7 @@ test('Sfc32 gives the same numbers for the same seed, others for another stream'
   assert.notDeepEqual(draw(0), draw(1));
 });
 
-test('Sfc32 keeps its sequence: golden numbers, since entries depend on them', () => {
+test('Sfc32 produces the golden sequence, on which stored entries depend', () => {
   const random = new Sfc32(0x12345678, 0x9abcdef0, 7);
   assert.deepEqual(
     Array.from({ length: 4 }, () => random.uint32()),
@@ -34,7 +34,7 @@ test('below() and between() stay in their range and reach every value', () => {
   }
 });
 
-test('hexadecimal() has exactly the digits asked for', () => {
+test('hexadecimal() returns the requested number of digits', () => {
   assert.match(hexadecimal(new Sfc32(1, 1), 16), /^[0-9a-f]{16}$/);
   assert.match(hexadecimal(new Sfc32(1, 1), 5), /^[0-9a-f]{5}$/);
 });

@@ -1,4 +1,4 @@
-/** A source of random numbers that was passed in, so that a run can be repeated. */
+/** A source of random numbers. It is injected so that runs can be reproduced. */
 export interface Random {
   /** A uniform integer in [0, 2^32). */
   uint32(): number;
@@ -14,7 +14,7 @@ export function between(random: Random, low: number, high: number): number {
   return low + below(random, high - low);
 }
 
-/** `digits` random hexadecimal digits. */
+/** Returns a random hexadecimal string of length `digits`. */
 export function hexadecimal(random: Random, digits: number): string {
   let text = '';
   while (text.length < digits) text += random.uint32().toString(16).padStart(8, '0');
@@ -33,7 +33,7 @@ export class Sfc32 implements Random {
     this.#a = low | 0;
     this.#b = high | 0;
     this.#c = stream | 0;
-    // The first outputs still show the seed (PractRand mixes 12 to 18 rounds).
+    // Discard the first outputs, which correlate with the seed (PractRand discards 12 to 18).
     for (let round = 0; round < 15; round++) this.uint32();
   }
 

@@ -1,15 +1,15 @@
-/** Who waits for an answer. */
+/** A client that is waiting for a response. */
 export interface Reader {
-  /** Calls `left` when nobody waits any more. It may be called later as well, and at once. */
+  /** Calls `left` when the client stops waiting: possibly at once, or even after the response. */
   whenLeft(left: () => void): void;
 }
 
-/** Who waits for answers, one at a time, until `leave`. */
+/** A client that waits for one response at a time, until `leave` is called. */
 export class WaitingReader implements Reader {
   #isGone = false;
   #left = (): void => undefined;
 
-  /** Nobody waits any more. */
+  /** Whether the client has stopped waiting. */
   get isGone(): boolean {
     return this.#isGone;
   }

@@ -1,15 +1,17 @@
 /**
- * What a node offers to be: a voter as soon as it has caught up; a replica for reads, which never
- * votes; a standby, which votes in the place of a voter that is lost; or a witness, which votes and
- * keeps the end of the logs, but no data.
+ * The roles that a node can be configured with.
+ * - `voter`: votes as soon as it has caught up.
+ * - `replica`: serves reads and never votes.
+ * - `standby`: becomes a voter when a voter is lost.
+ * - `witness`: votes and stores recent log entries, but no databases.
  */
 export const ROLES = ['voter', 'replica', 'standby', 'witness'] as const;
 
-/** One of them. */
+/** A node's configured role; see `ROLES`. */
 export type Role = (typeof ROLES)[number];
 
 /**
- * What a member is to the others: its role, until it is to leave. Then the databases give it up
- * first, and the cluster last.
+ * A member's configured role, or `leaving` while it is being removed: first from each database,
+ * then from the cluster.
  */
 export type MemberRole = Role | 'leaving';

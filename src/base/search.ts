@@ -1,14 +1,14 @@
 import { assert } from './assert.ts';
 
 /**
- * The highest whole number from `low` to `high` for which `holds`, given that it holds for all up
- * to some number and for none after it; `low` when it holds for none.
+ * Binary search: returns the highest integer in [low, high] for which `holds` is true, or `low` if
+ * there is none. `holds` must be true up to some value and false after it.
  *
  * @example
  * lastWhere(0, 9, (at) => at * at <= 30); // 5
  */
 export function lastWhere(low: number, high: number, holds: (at: number) => boolean): number {
-  assert(low <= high, () => `Nothing is from ${low} to ${high}`);
+  assert(low <= high, () => `The range from ${low} to ${high} is empty`);
   let from = low;
   let to = high;
   while (from < to) {

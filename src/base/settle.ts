@@ -1,6 +1,6 @@
 import type { QuorliteError } from './errors.ts';
 
-/** The two ends of something that ends exactly once. */
+/** The callbacks that complete an asynchronous operation. Exactly one of them is called, once. */
 export interface Settle<T> {
   resolve(value: T): void;
   reject(error: QuorliteError): void;

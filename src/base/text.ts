@@ -1,12 +1,12 @@
 import { equalBytes } from './bytes.ts';
 
-/** A byte order mark is a character like others: data must come out as it went in. */
+/** Keeps a leading byte order mark, so that data is returned unchanged. */
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 /** Up to this many bytes a loop over ASCII beats the call into TextDecoder (measured: 32 to 48). */
 const LOOP_BYTES_MAX = 32;
 
-/** SQL texts come again and again; a slot of the memo holds the last one that fell on it. */
+/** Size of the cache of decoded SQL strings. Each slot holds the last string that hashed to it. */
 const MEMO_SLOTS = 256;
 const MEMO_BYTES_MAX = 1024;
 
@@ -14,8 +14,8 @@ const memoBytes: (Uint8Array | undefined)[] = Array.from({ length: MEMO_SLOTS })
 const memoTexts: string[] = Array.from({ length: MEMO_SLOTS }, () => '');
 
 /**
- * The text of UTF-8 `bytes`, the same string for the same bytes where possible: comparing bytes is
- * cheaper than decoding, and a string that was looked up before has its hash.
+ * Decodes UTF-8, returning a cached string for recently seen bytes. Comparing bytes is cheaper than
+ * decoding, and V8 does not have to hash a reused string again for Map lookups.
  */
 export function knownTextOf(bytes: Uint8Array): string {
   const length = bytes.length;
@@ -31,12 +31,12 @@ export function knownTextOf(bytes: Uint8Array): string {
   return text;
 }
 
-/** A name as SQLite compares it: only letters of ASCII have two cases. */
+/** Lowercases ASCII letters only, as SQLite does when it compares names. */
 export function foldName(name: string): string {
   return name.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase());
 }
 
-/** The text of UTF-8 `bytes`, fast where it is short and ASCII, as most values are. */
+/** Decodes UTF-8, with a fast path for short ASCII strings, which are the most common. */
 export function textOf(bytes: Uint8Array): string {
   const length = bytes.length;
   if (length > LOOP_BYTES_MAX) return decoder.decode(bytes);

@@ -1,8 +1,8 @@
-/** What is to be undone, last step first. (Node 22 has no `AsyncDisposableStack`.) */
+/** A stack of cleanup steps, run in reverse order. (Node 22 has no `AsyncDisposableStack`.) */
 export class Undo {
   readonly #steps: (() => void | Promise<void>)[] = [];
 
-  /** Has `open` do several steps, and undoes them when it fails. */
+  /** Calls `open` and, if it throws, runs the cleanup steps that it registered. */
   static async onFailure<T>(open: (undo: Undo) => Promise<T>): Promise<T> {
     const undo = new Undo();
     try {
@@ -13,7 +13,7 @@ export class Undo {
     }
   }
 
-  /** Remembers how to undo what was just done. */
+  /** Registers a cleanup step. */
   defer(step: () => void | Promise<void>): void {
     this.#steps.push(step);
   }

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 
 import { VERSION } from './version.ts';
 
-test('VERSION is the one of package.json', async () => {
+test('VERSION matches package.json', async () => {
   const manifest = await readFile(new URL('../../package.json', import.meta.url), 'utf8');
   assert.equal((JSON.parse(manifest) as { version: string }).version, VERSION);
 });

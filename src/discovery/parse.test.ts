@@ -43,9 +43,9 @@ test('parseDiscovery() says which field is wrong, and what it must be', () => {
   writeFileSync(file, 'no key');
   const tls = (fields: object) => ({ endpoints: ['https://a:1'], tls_config: fields });
   const cases: readonly (readonly [DiscoveryMode, object, string])[] = [
-    ['dns', { host: 'a' }, 'host: there is no such field; there are name, port'],
+    ['dns', { host: 'a' }, 'host: there is no such field; valid fields are name, port'],
     ['dns', { port: 70_000 }, 'port: it must be a number from 1 to 65535'],
-    ['dns-srv', { port: 1 }, 'port: there is no such field; there are name, service'],
+    ['dns-srv', { port: 1 }, 'port: there is no such field; valid fields are name, service'],
     ['etcd-kv', { endpoints: ['http://a:1/b'] }, 'endpoints: each must be like 10.0.0.1:2379 or'],
     ['etcd-kv', { endpoints: ['http://u:secret@a:1'] }, 'endpoints: each must be like'],
     ['etcd-kv', tls({ cert_file: file }), 'tls_config: it needs both cert_file and key_file'],

@@ -85,7 +85,10 @@ test('serve ends before it has begun when the configuration of discovery is wron
   const flags = ['--discovery', 'etcd-kv', '--discovery-config', config];
   const { code, stderr } = await runProgram(['serve', '--data', data, ...flags]);
   assert.equal(code, 1);
-  assert.match(stderr, /endpoint: there is no such field; there are endpoints, username, password/);
+  assert.match(
+    stderr,
+    /endpoint: there is no such field; valid fields are endpoints, username, password/,
+  );
   assert.equal(existsSync(data), false);
 });
 
