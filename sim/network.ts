@@ -257,7 +257,7 @@ export class SimulatedTransport implements Transport {
 
   /** Returns the reason for rejecting a peer's handshake, or null to accept it. */
   judge(peer: Hello): string | null {
-    if (peer.id === this.#hello.id) return `${peer.id} is the id of the other node as well`;
+    if (peer.id === this.#hello.id) return `both nodes have the id ${peer.id}`;
     return this.#events === null ? 'not listening' : this.#events.admit(peer);
   }
 

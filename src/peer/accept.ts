@@ -28,28 +28,28 @@ import {
 } from './handshake.ts';
 import { TunnelStream } from './tunnel.ts';
 
-/** Hands over a connection whose handshake is complete; its owner must be set before it returns. */
+/** Receives a connection after its handshake. Must set `connection.owner` before returning. */
 export type OnAccepted = (connection: Connection, identity: Identity) => void;
 
-/** Takes over a socket that begins as HTTP/2 without TLS does. Its first bytes are still unread. */
+/** Receives a socket that starts with the cleartext HTTP/2 preface, which is still unread. */
 export type OnHttp2 = (socket: Socket) => void;
 
 /** The beginning of a client's connection preface (RFC 9113, section 3.4). */
 const HTTP2_START = Buffer.from('PRI ');
 
-/** Hosts whose problem is remembered. */
+/** Maximum number of hosts whose last TLS error is remembered, to avoid repeated warnings. */
 const PROBLEMS_MAX = 64;
 
-/** Listens, and leads each socket through its handshake. */
+/** Listens for peer connections and performs the handshake on each. */
 export class Acceptor {
   readonly #context: PeerContext;
   readonly #onAccepted: OnAccepted;
   readonly #server: Server;
   readonly #tls: TlsAcceptor | null;
-  /** Sockets in the handshake of TLS, or whose protocol is not known yet. */
+  /** Sockets that are in the TLS handshake or whose protocol is not known yet. */
   readonly #securing = new Set<Socket>();
   readonly #guests = new Set<Guest>();
-  /** Why hosts were turned away by TLS, for as long as they are. */
+  /** The last TLS error of each remote host. Removed when the host connects successfully. */
   readonly #problems = new Map<string, string>();
 
   constructor(context: PeerContext, onAccepted: OnAccepted, onHttp2?: OnHttp2) {
@@ -65,7 +65,7 @@ export class Acceptor {
     });
   }
 
-  /** Resolves to the address that is bound: another one when port 0 was asked for. */
+  /** Starts listening. Resolves to the bound address, with the actual port if 0 was requested. */
   listen(address: Address): Promise<Address> {
     const target = parseAddress(address);
     if (target === null) return Promise.reject(malformedAddress('peers', address));
@@ -130,7 +130,7 @@ export class Acceptor {
     });
   }
 
-  /** A node needs milliseconds: whoever came first is the least likely to be one. */
+  /** Closes the oldest pending handshake. Real nodes finish theirs within milliseconds. */
   #dismissFirst(): void {
     const [socket] = this.#securing;
     const [guest] = this.#guests;
@@ -141,7 +141,7 @@ export class Acceptor {
     }
   }
 
-  /** `problem`: why TLS does not accept it. */
+  /** Starts the peer handshake. `problem` is the certificate error, if there is one. */
   #welcome(socket: Socket, problem: string | null): void {
     const guest = new Guest(this.#context, { socket, problem }, (connection, identity) => {
       this.#guests.delete(guest);
@@ -150,7 +150,7 @@ export class Acceptor {
     this.#guests.add(guest);
   }
 
-  /** One line for people when a host begins to be turned away, or another reason does. */
+  /** Logs a TLS failure, unless it is the same as the previous one from this host. */
   #report(remote: string, accepted: Accepted): void {
     const reason = accepted.kind === 'secure' ? accepted.problem : accepted.reason;
     if (reason === null) {
@@ -160,23 +160,23 @@ export class Acceptor {
     if (this.#problems.get(remote) === reason) return;
     if (this.#problems.size >= PROBLEMS_MAX) this.#problems.clear();
     this.#problems.set(remote, reason);
-    this.#context.logger.warn?.('Turned away a node that does not pass TLS', { remote, reason });
+    this.#context.logger.warn?.('Rejected a peer because of a TLS error', { remote, reason });
   }
 }
 
-/** An accepted socket until it has proved who it is, or is gone. */
+/** The handshake of an accepted socket, until the peer is authenticated or the socket closes. */
 class Guest implements ConnectionOwner {
   readonly #context: PeerContext;
   readonly #connection: Connection;
   readonly #remote: string;
   readonly #leave: (connection: Connection | null, identity: Identity | null) => void;
   readonly #timer: Timer;
-  /** Why it is refused whatever it says; null: it is not. */
+  /** The certificate error for which the peer will be rejected, or null. */
   readonly #problem: string | null;
   #transcript: Transcript | null = null;
-  /** The payload of its hello. */
+  /** The payload of the peer's hello frame. */
   #hello: Uint8Array = NO_BYTES;
-  /** Who it is, once welcomed; the confirmation is still to come. */
+  /** The peer's identity. Set when the welcome frame is sent, before the peer confirms. */
   #identity: Identity | null = null;
 
   constructor(
@@ -201,7 +201,7 @@ class Guest implements ConnectionOwner {
     if (stream !== null) tunnel?.accept(socket, stream);
   }
 
-  /** Closes without a word. */
+  /** Closes the connection without sending a reason. */
   dismiss(): void {
     this.#connection.close();
     this.#done();
@@ -218,7 +218,7 @@ class Guest implements ConnectionOwner {
     connection.channel = theirs.channel;
     this.#transcript = { dialler: bytes, acceptor: ours };
     const problem = preambleProblem(this.#context, theirs);
-    // Our preamble alone tells the dialler of the same problem, in its own words.
+    // Send no reason: the dialling node detects the same mismatch from our preamble.
     if (problem !== null) this.#part(NO_BYTES, problem);
   }
 
@@ -240,7 +240,7 @@ class Guest implements ConnectionOwner {
       return;
     }
     if (identity.session === context.session) {
-      this.#refuse({ reason: 'a node need not dial itself', self: true });
+      this.#refuse({ reason: 'the node dialled its own address', self: true });
       return;
     }
     const problem = identityProblem(context, identity);
@@ -272,9 +272,9 @@ class Guest implements ConnectionOwner {
     this.#part(encodeRefusal(refusal, this.#hello, this.#transcript, secret), refusal.reason);
   }
 
-  /** Until it is closed, the socket counts as a handshake and its timer runs. */
+  /** Sends final bytes and closes. The handshake limit and timeout apply until it is closed. */
   #part(lastWords: Uint8Array, reason: string): void {
-    this.#context.logger.debug?.('peer turned away', { remote: this.#remote, reason });
+    this.#context.logger.debug?.('peer rejected', { remote: this.#remote, reason });
     this.#connection.closeAfter(lastWords, () => this.#done());
   }
 

@@ -12,7 +12,7 @@ import { BULK_TOPICS_FROM } from './transport.ts';
 const BODY = Uint8Array.of(1, 2, 3);
 const EMPTY = new Uint8Array(0);
 
-/** Two connected nodes with calls. */
+/** Two connected nodes, each with a `Calls` instance. */
 class Pair {
   readonly network = new MemoryNetwork({ clock: realClock });
   readonly a: Side = new Side(this.network, 'a');
@@ -55,7 +55,7 @@ class Side {
     };
   }
 
-  /** Asks, and holds the call to ending once, on a later turn. */
+  /** Makes a call and asserts that it completes once, asynchronously. */
   ask(to: NodeId, options: Partial<Question> = {}): Promise<CallResult> {
     const question = { group: 3, topic: 1, body: BODY, timeoutMs: 5000, ...options };
     return new Promise((resolve) => {
@@ -75,7 +75,7 @@ function failure(result: CallResult): string {
 }
 
 describe('Calls', () => {
-  test('call() brings the answer of the topic handler', async () => {
+  test('call() returns the response of the topic handler', async () => {
     await using pair = await new Pair().start();
     pair.b.calls.handle(3, 1, (from, body, answer) => {
       assert.deepEqual([from, body], ['a', BODY]);
@@ -93,11 +93,11 @@ describe('Calls', () => {
     pair.b.calls.handle(0, 0xffff, (_from, _body, answer) => answer('the last topic', EMPTY));
     const asked = [...groups, 4].map((group) => pair.a.ask('b', { group }));
     const answers = (await Promise.all(asked)).map((result) => !result.ok && result.message);
-    const unknown = 'not-ready: Group 4 answers no calls of topic 1 here';
+    const unknown = 'not-ready: Group 4 has no handler for topic 1 here';
     assert.deepEqual(answers, ['0', '3', '4294967295', unknown]);
   });
 
-  test('call() brings the text of a refusal', async () => {
+  test('call() returns the error message of the handler', async () => {
     await using pair = await new Pair().start();
     pair.b.calls.handle(3, 1, (_from, _body, answer) => answer('no-leader: Cannot say', EMPTY));
     assert.deepEqual(await pair.a.ask('b'), {
@@ -109,7 +109,7 @@ describe('Calls', () => {
     assert.ok(!unknown.ok && /^not-ready: .* topic 2 here$/.test(unknown.message));
   });
 
-  test('answers find their calls in any order', async () => {
+  test('responses are matched to their calls in any order', async () => {
     await using pair = await new Pair().start();
     const waiting: Answer[] = [];
     pair.b.calls.handle(3, 1, (_from, _body, answer) => {
@@ -124,7 +124,7 @@ describe('Calls', () => {
     );
   });
 
-  test('call() ends at its deadline, and a late answer changes nothing', async () => {
+  test('call() times out at its deadline and ignores a late response', async () => {
     await using pair = await new Pair().start();
     const waiting: Answer[] = [];
     pair.b.calls.handle(3, 1, (_from, _body, answer) => void waiting.push(answer));
@@ -138,13 +138,13 @@ describe('Calls', () => {
     assert.equal(failure(await pair.a.ask('b', { topic: 2 })), 'answered');
   });
 
-  test('call() ends at once when the connection does', async () => {
+  test('call() fails immediately when the connection closes', async () => {
     await using pair = await new Pair().start();
     pair.b.calls.handle(3, 1, () => pair.network.cut('a', 'b'));
     assert.equal(failure(await pair.a.ask('b')), 'disconnected');
   });
 
-  test('a cancelled call ends its work, and is answered, whichever way it went', async () => {
+  test('cancelling a call stops its handler and gets a response, on both channels', async () => {
     await using pair = await new Pair().start();
     for (const topic of [1, BULK_TOPICS_FROM]) {
       const begun = Promise.withResolvers<Answer>();
@@ -165,7 +165,7 @@ describe('Calls', () => {
     const notes = pair.b.node.packets.flatMap(({ packet }) =>
       packet.kind === 'note' ? [[packet.topic, Buffer.from(packet.body).toString('hex')]] : [],
     );
-    // Golden: other versions must understand them.
+    // Golden bytes: nodes of other versions must be able to decode these cancellations.
     assert.deepEqual(notes, [
       [6, 'd9aefa8796d326'],
       [32774, 'daaefa8796d326'],
@@ -174,7 +174,7 @@ describe('Calls', () => {
     assert.equal(failure(await pair.a.ask('b', { topic: 2 })), 'answered');
   });
 
-  test('a call that cannot be sent can be cancelled, and one that was answered', async () => {
+  test('cancelling an unsent or already answered call is harmless', async () => {
     await using pair = await new Pair().start();
     pair.b.calls.handle(3, 1, (_from, _body, answer) => {
       answer(null, EMPTY);
@@ -191,7 +191,7 @@ describe('Calls', () => {
     assert.equal(failure(await pair.a.ask('b')), 'answered');
   });
 
-  test('the work for a call ends with the connection of who asked', async () => {
+  test('a handler is cancelled when the caller disconnects', async () => {
     await using pair = await new Pair().start();
     const ended = Promise.withResolvers<void>();
     pair.b.calls.handle(3, 1, () => {
@@ -202,7 +202,7 @@ describe('Calls', () => {
     await ended.promise;
   });
 
-  test('an answer does not reach another life of the connection', async () => {
+  test('a response is dropped if the caller has reconnected since the request', async () => {
     await using pair = await new Pair().start();
     let late: Answer = () => assert.fail('not asked yet');
     pair.b.calls.handle(3, 1, (_from, _body, answer) => {
@@ -220,7 +220,7 @@ describe('Calls', () => {
     assert.equal(node.packets.length, before + 1);
   });
 
-  test('call() to a peer that is not connected did nothing', async () => {
+  test('call() to a disconnected peer fails with not-connected', async () => {
     await using pair = await new Pair().start();
     assert.equal(failure(await pair.a.ask('c')), 'not-connected');
   });
@@ -238,14 +238,14 @@ describe('Calls', () => {
     assert.equal(failure(await pair.a.ask('b', { topic: 2 })), 'answered');
   });
 
-  test('close() ends every call, and later ones', async () => {
+  test('close() fails all pending and future calls', async () => {
     await using pair = await new Pair().start();
     pair.b.calls.handle(3, 1, () => pair.a.calls.close());
     assert.equal(failure(await pair.a.ask('b')), 'stopping');
     assert.equal(failure(await pair.a.ask('b')), 'stopping');
   });
 
-  test('an answer can be given once, and a topic to one handler', async () => {
+  test('answering twice or registering a second handler throws', async () => {
     await using pair = await new Pair().start();
     let twice: Answer = () => {};
     pair.b.calls.handle(3, 1, (_from, _body, answer) => {
@@ -257,7 +257,7 @@ describe('Calls', () => {
     assert.throws(() => pair.b.calls.handle(3, 1, () => {}), AssertionError);
   });
 
-  test('onPacket() leaves notes and messages to others', async () => {
+  test('onPacket() does not consume unrelated packets', async () => {
     await using pair = await new Pair().start();
     const note = { kind: 'note', group: 0, topic: 1, body: EMPTY } as const;
     assert.equal(pair.a.calls.onPacket('b', note), false);

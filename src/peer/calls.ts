@@ -6,7 +6,7 @@ import { type Random, below } from '../base/prng.ts';
 import { channelOf } from './codec.ts';
 import { BULK_TOPICS_FROM, type Channel, type Packet, type Transport } from './transport.ts';
 
-/** A question for another node. */
+/** A request to another node. */
 export interface Question {
   readonly group: GroupId;
   readonly topic: number;
@@ -14,51 +14,51 @@ export interface Question {
   readonly timeoutMs: number;
 }
 
-/** How a call ended. */
+/** The result of a call: the response body or a failure. */
 export type CallResult =
   | { readonly ok: true; readonly body: Uint8Array }
   | { readonly ok: false; readonly code: CallFailure; readonly message: string };
 
-/** Why a call has no answer, and with it whether the other side may have acted. */
+/** Why a call failed. This also determines whether the peer may have executed it. */
 export type CallFailure =
   /** It was not sent: nothing was done. */
   | 'not-connected'
   /** Too many calls are unanswered, or the queue to the peer is full: nothing was done. */
   | 'overloaded'
-  /** The other side answered no: `message` is its text, with a code before the first colon. */
+  /** The peer returned an error. `message` has the form `code: text`. */
   | 'refused'
-  /** No answer in time: it may have been done, or may still be. */
+  /** The call timed out. The peer may have executed it or may still do so. */
   | 'timeout'
-  /** The connection ended before the answer: it may have been done. */
+  /** The connection closed before the response arrived. The peer may have executed the call. */
   | 'disconnected'
-  /** This node stops: it may have been done. */
+  /** This node is shutting down. The peer may have executed the call. */
   | 'stopping';
 
-/** Answers a call, once; `error` is null or a text with a code before the first colon. */
+/** Sends the response to a call; call it once. `error` is null or has the form `code: text`. */
 export type Answer = (error: string | null, body: Uint8Array) => void;
 
 /**
- * Answers the calls of one topic, now or later. It may return what ends its work: that is called
- * when nobody wants the answer any more.
+ * Handles the calls of one topic, responding immediately or later. It may return a cancel function,
+ * which is called if the caller cancels the call or disconnects.
  */
 export type CallHandler = (from: NodeId, body: Uint8Array, answer: Answer) => (() => void) | void;
 
 /**
- * Topics of the note that cancels a call; its body is the call id. It goes the way of its call, so
- * that it never arrives first. Nodes that do not know it ignore it, as every note.
+ * The topic, per channel, of the one-way packet that cancels a call. Its body is the call id. It
+ * uses the call's channel, so it cannot overtake the call. Older nodes ignore unknown topics.
  */
 const CANCEL_TOPICS: Readonly<Record<Channel, number>> = {
   control: 6,
   bulk: BULK_TOPICS_FROM + 6,
 };
 
-/** How `Calls` is made. */
+/** Options of `Calls`. */
 export interface CallsOptions {
   readonly transport: Pick<Transport, 'send' | 'flush'>;
   readonly clock: Clock;
-  /** Where ids start, so that two lives of a process share none. */
+  /** Picks the first call id, so that ids are not reused after a restart. */
   readonly random: Random;
-  /** Unanswered calls to one peer; 1,024 when missing: some turns of a busy node's forwards. */
+  /** Maximum number of unanswered calls per peer. Default: 1,024. */
   readonly outstandingMax?: number;
 }
 
@@ -72,9 +72,9 @@ interface Outstanding {
 }
 
 /**
- * Questions and answers over a transport. Every call ends exactly once, never from inside `call`:
- * with its answer, at its deadline, or as soon as the connection ends. Its owner passes on the
- * transport's packets and disconnections.
+ * Request/response calls over a transport. Every call completes exactly once, asynchronously: with
+ * a response, a timeout or a disconnect. The owner must forward the transport's events to
+ * `onPacket` and `onDisconnected`.
  */
 export class Calls {
   readonly #transport: Pick<Transport, 'send' | 'flush'>;
@@ -83,17 +83,17 @@ export class Calls {
   readonly #handlers = new Map<GroupId, Map<number, CallHandler>>();
   readonly #outstanding = new Map<number, Outstanding>();
   readonly #countOf = new Map<NodeId, number>();
-  /** How often each peer was lost: an answer goes only to the life of the peer that asked. */
+  /** Disconnect count per peer. A response is dropped if the count changed since the request. */
   readonly #lives = new Map<NodeId, number>();
-  /** What ends the work for calls that are not answered yet, by who asked and call id. */
+  /** Cancel functions of unanswered incoming calls, keyed by caller and call id. */
   readonly #endings = new Map<NodeId, Map<number, () => void>>();
-  /** Peers that were lost, and not asked anything since. */
+  /** Peers that disconnected and have not been sent a call since. */
   readonly #lost = new Set<NodeId>();
   #renewals = 0;
   #lastId: number;
   #closed = false;
   #flushing = false;
-  /** One timer for all, at the earliest deadline or before. */
+  /** A single timer for all calls, set no later than the earliest deadline. */
   #timer: Timer | null = null;
   #timerAtMs = Number.POSITIVE_INFINITY;
 
@@ -101,23 +101,23 @@ export class Calls {
     this.#transport = options.transport;
     this.#clock = options.clock;
     this.#outstandingMax = options.outstandingMax ?? OUTSTANDING_MAX;
-    // Below 2^48, so that counting on from here never leaves the safe integers.
+    // Start below 2^48, so that incremented ids remain safe integers.
     this.#lastId = options.random.uint32() * 65536 + below(options.random, 65536);
   }
 
-  /** How many connections have taken a call after one to the same node had ended. */
+  /** How many times a call was the first one sent to a peer after a reconnect. */
   get renewals(): number {
     return this.#renewals;
   }
 
-  /** Calls that wait for their answers. */
+  /** Number of calls that are waiting for a response. */
   get outstanding(): number {
     return this.#outstanding.size;
   }
 
   /**
-   * Asks `to`; `done` is called once, on a later turn. Returns what cancels the call: the other
-   * side may end its work, and answers all the same.
+   * Sends a request to `to` and calls `done` once, asynchronously. Returns a cancel function, which
+   * asks the peer to stop working on the request; the peer still responds.
    */
   call(to: NodeId, question: Question, done: (result: CallResult) => void): () => void {
     const { group, topic, body, timeoutMs } = question;
@@ -127,7 +127,7 @@ export class Calls {
       });
       return () => {};
     };
-    if (this.#closed) return fail('stopping', `Cannot ask ${to}: this node stops`);
+    if (this.#closed) return fail('stopping', `Cannot ask ${to}: this node is shutting down`);
     const count = this.#countOf.get(to) ?? 0;
     if (count >= this.#outstandingMax) {
       return fail('overloaded', `Cannot ask ${to}: ${count} calls are unanswered`);
@@ -137,11 +137,11 @@ export class Calls {
     if (!this.#transport.send(to, packet)) {
       return fail(
         'not-connected',
-        `Cannot ask ${to}: it is not connected, or too much waits for it`,
+        `Cannot ask ${to}: it is not connected, or its send queue is full`,
       );
     }
     if (this.#lost.size > 0 && this.#lost.delete(to)) this.#renewals++;
-    // Alone, it gains nothing by waiting for others to share a write with.
+    // With no other call pending, there is nothing to batch with, so send it without delay.
     if (count === 0) this.#flushSoon();
     const deadlineMs = this.#clock.now() + timeoutMs;
     this.#outstanding.set(callId, { to, channel: channelOf(packet), deadlineMs, done });
@@ -152,7 +152,7 @@ export class Calls {
     };
   }
 
-  /** Answers the calls of `topic` to `group` from now on; each has one handler. */
+  /** Registers the handler for calls of `topic` to `group`. Only one may be registered. */
   handle(group: GroupId, topic: number, handler: CallHandler): void {
     const handlers = this.#handlers.get(group) ?? new Map<number, CallHandler>();
     assert(!handlers.has(topic), () => `Topic ${topic} of group ${group} has a handler`);
@@ -160,12 +160,12 @@ export class Calls {
     this.#handlers.set(group, handlers);
   }
 
-  /** Answers no call to `group` any more. */
+  /** Removes all handlers of `group`. */
   forget(group: GroupId): void {
     this.#handlers.delete(group);
   }
 
-  /** Takes calls, answers and cancellations; returns whether the packet was one. */
+  /** Handles a request, response or cancellation. Returns false for any other packet. */
   onPacket(from: NodeId, packet: Packet): boolean {
     if (packet.kind === 'answer') this.#onAnswer(from, packet);
     else if (packet.kind === 'call') this.#onCall(from, packet);
@@ -175,7 +175,7 @@ export class Calls {
     return true;
   }
 
-  /** Ends the calls to `peer`: their outcome is unknown. Nobody wants the answers to its own. */
+  /** Fails the pending calls to `peer`, whose outcome is unknown, and cancels the calls from it. */
   onDisconnected(peer: NodeId): void {
     this.#lives.set(peer, (this.#lives.get(peer) ?? 0) + 1);
     this.#lost.add(peer);
@@ -192,7 +192,7 @@ export class Calls {
     );
   }
 
-  /** Ends every call; on a later turn, because whoever closes is in the middle of it. */
+  /** Fails all pending calls. This is deferred, so that callbacks do not reenter the caller. */
   close(): void {
     this.#closed = true;
     this.#timer?.cancel();
@@ -210,7 +210,7 @@ export class Calls {
 
   #onAnswer(from: NodeId, answer: Packet & { readonly kind: 'answer' }): void {
     const call = this.#outstanding.get(answer.callId);
-    // Too late, or not an answer of whoever was asked.
+    // Ignore a late response, or one from a node other than the one that was called.
     if (call === undefined || call.to !== from) return;
     this.#end(
       answer.callId,
@@ -229,15 +229,15 @@ export class Calls {
       answered = true;
       this.#endings.get(from)?.delete(callId);
       if (this.#closed || this.#lives.get(from) !== life) return;
-      // When it cannot be queued, the caller's deadline tells it.
+      // If the response cannot be queued, the caller will time out.
       this.#transport.send(from, { kind: 'answer', callId, error, body: answerBody });
-      // Answers that belong together, such as those of a range applied, come from one event.
+      // Flush after the current event, so that all responses it produces share one write.
       this.#flushSoon();
     };
     const handler = this.#handlers.get(group)?.get(topic);
     if (this.#closed) answer('stopping: This node is shutting down', NO_BYTES);
     else if (handler === undefined) {
-      answer(`not-ready: Group ${group} answers no calls of topic ${topic} here`, NO_BYTES);
+      answer(`not-ready: Group ${group} has no handler for topic ${topic} here`, NO_BYTES);
     } else {
       const endWork = handler(from, body, answer);
       if (typeof endWork === 'function' && !answered) this.#keepEnding(from, callId, endWork);
@@ -250,7 +250,7 @@ export class Calls {
     this.#endings.set(from, endings);
   }
 
-  /** Nobody wants the answer to a call of `from` any more. */
+  /** Cancels the handling of a call from the node `from`. */
   #endWork(from: NodeId, callId: number): void {
     const endings = this.#endings.get(from);
     const endWork = endings?.get(callId);
@@ -268,7 +268,7 @@ export class Calls {
   }
 
   #endAll(which: (call: Outstanding) => boolean, result: (call: Outstanding) => CallResult): void {
-    // Not those that are begun by who is told.
+    // Iterate over a copy, to skip new calls that the `done` callbacks start.
     const before = [...this.#outstanding];
     for (const [callId, call] of before) {
       if (which(call) && this.#outstanding.has(callId)) this.#end(callId, call, result(call));

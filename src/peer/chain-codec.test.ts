@@ -17,7 +17,7 @@ const GOLDEN: readonly (readonly [ChainMessage, string])[] = [
   [{ kind: 'fenced', ...ENDS, incarnation: 'x' }, '0104030178'],
 ];
 
-test('messages of a chain have these bytes; later fields are skipped, missing ones refused', () => {
+test('chain messages match the golden bytes; extra fields are skipped, missing ones fail', () => {
   for (const [message, hex] of GOLDEN) {
     assert.equal(toHex(encodeChainMessage(message)), hex);
     assert.deepEqual(decodeChainMessage(fromHex(`${hex}ff`), ENDS), message);

@@ -2,10 +2,10 @@ import { ByteReader, ByteWriter } from '../base/bytes.ts';
 import type { ChainMessage } from '../chain/message.ts';
 import { type Ends, readEntries, writeEntries } from './message-codec.ts';
 
-/** A reader refuses every other version. New fields go to the end, where it skips them. */
+/** Format version; other versions are rejected. Append new fields, which older nodes skip. */
 const FORMAT = 1;
 
-/** The index is the number on the wire. */
+/** A message kind is encoded as its index in this list. */
 const KINDS: readonly ChainMessage['kind'][] = [
   'forward',
   'acknowledge',
@@ -14,7 +14,7 @@ const KINDS: readonly ChainMessage['kind'][] = [
   'fenced',
 ];
 
-/** The body of the note that carries a message of a chain (docs/wire.md). */
+/** Encodes a chain replication message as the body of a `note` packet (docs/wire.md). */
 export function encodeChainMessage(message: ChainMessage): Uint8Array {
   const entries = message.kind === 'forward' ? message.entries : [];
   const writer = new ByteWriter(entries.reduce((sum, { data }) => sum + data.length + 17, 64));
@@ -40,7 +40,7 @@ export function encodeChainMessage(message: ChainMessage): Uint8Array {
   return writer.view();
 }
 
-/** The message in such a body; null when it is malformed, or of another version. */
+/** Decodes a chain replication message. Returns null if malformed or of another version. */
 export function decodeChainMessage(body: Uint8Array, ends: Ends): ChainMessage | null {
   const reader = new ByteReader(body);
   const message = reader.u8() === FORMAT ? read(reader, ends) : null;

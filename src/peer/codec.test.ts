@@ -55,7 +55,7 @@ describe('packets', () => {
     assert.deepEqual(packets, GOLDEN_PACKETS);
   });
 
-  test('decodePacket() gives back what encodePacket() wrote', () => {
+  test('decodePacket() reverses encodePacket()', () => {
     fc.assert(
       fc.property(fc.array(anyPacket, { maxLength: 5 }), (packets) => {
         assert.deepEqual(decodeAll(encode(...packets)), packets);
@@ -85,7 +85,7 @@ describe('packets', () => {
     );
   });
 
-  test('a payload with a right checksum and wrong content is an error value', () => {
+  test('a malformed payload with a valid checksum returns an error', () => {
     const frame = record<Frame>({
       kind: fc.oneof(
         fc.integer({ min: 16, max: 18 }),
@@ -99,14 +99,14 @@ describe('packets', () => {
     fc.assert(
       fc.property(frame, (each) => {
         const packet = decodePacket(each, ENDS);
-        // What decodes must mean what it says: encoded again it decodes to the same.
+        // Any packet that decodes must survive another round trip unchanged.
         if (typeof packet !== 'string') assert.deepEqual(decodeAll(encode(packet)), [packet]);
       }),
       { numRuns: 5000 },
     );
   });
 
-  test('an append that claims more entries than it has bytes is an error value', () => {
+  test('an append that claims more entries than it contains returns an error', () => {
     const writer = new ByteWriter();
     writer
       .varint(1)
@@ -130,7 +130,7 @@ describe('packets', () => {
     );
   });
 
-  test('encodePacket() fails an assertion on numbers it would garble', () => {
+  test('encodePacket() fails an assertion on numbers that it cannot encode', () => {
     for (const term of [-1, 0.5, Number.NaN, 2 ** 53]) {
       const message = { ...ENDS, kind: 'timeout-now', term, lastIndex: 1 } as const;
       assert.throws(() => encode({ kind: 'raft', group: 0, message }), AssertionError);
@@ -138,10 +138,10 @@ describe('packets', () => {
     const entries = [{ index: 7, term: 1, kind: 'noop', data: new Uint8Array(0) }] as const;
     const gap = { ...ENDS, kind: 'append', term: 1, previous: { index: 5, term: 1 } } as const;
     const message = { ...gap, entries, commit: 0, readSequence: 0, sentAtMs: 0 } as const;
-    assert.throws(() => encode({ kind: 'raft', group: 0, message }), /Entry 7 stands where 6/);
+    assert.throws(() => encode({ kind: 'raft', group: 0, message }), /Expected entry 6, found 7/);
   });
 
-  test('channelOf() keeps votes, heartbeats and small packets off the bulk way', () => {
+  test('channelOf() puts votes, heartbeats and small packets on the control channel', () => {
     const ways = GOLDEN_PACKETS.map((packet) => {
       const kind = packet.kind === 'raft' ? packet.message.kind : packet.kind;
       return `${kind}: ${channelOf(packet)}`;

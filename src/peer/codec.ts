@@ -5,14 +5,14 @@ import { type Ends, MESSAGE_KINDS, decodeMessage, encodeMessage } from './messag
 import type { Channel, Packet } from './transport.ts';
 import { BULK_TOPICS_FROM } from './transport.ts';
 
-/** The frame kinds of packets that are no raft message; those are in `MESSAGE_KINDS`. */
+/** Frame kinds of non-Raft packets. Those of Raft messages are in `MESSAGE_KINDS`. */
 export const PACKET_KINDS: Record<Exclude<Packet['kind'], 'raft'>, number> = {
   note: 16,
   call: 17,
   answer: 18,
 };
 
-/** Calls, answers and notes above this go the bulk way. */
+/** Packets with a larger body are sent on the bulk channel. */
 export const CONTROL_BODY_BYTES_MAX: number = 16 * 1024;
 
 const ERROR = 1;
@@ -51,8 +51,8 @@ export function encodePacket(writer: ByteWriter, packet: Packet): void {
 }
 
 /**
- * The packet of a frame, or a text that says what is wrong with it. Entries and bodies are views
- * of the frame's memory.
+ * Decodes a frame into a packet, or returns an error message. Entries and bodies are views of the
+ * frame's memory.
  */
 export function decodePacket(frame: Frame, ends: Ends): Packet | string {
   const reader = new ByteReader(frame.payload);
@@ -63,8 +63,8 @@ export function decodePacket(frame: Frame, ends: Ends): Packet | string {
 }
 
 /**
- * Which way a packet goes. Every append goes the bulk way, also one without entries: it would
- * overtake those with entries, and the follower would reject it for a gap that is not there.
+ * Returns the channel for a packet. All appends use the bulk channel: on the control channel, an
+ * empty append could overtake earlier ones, and the follower would reject it as a gap in the log.
  */
 export function channelOf(packet: Packet): Channel {
   if (packet.kind === 'raft') return packet.message.kind === 'append' ? 'bulk' : 'control';
@@ -72,7 +72,7 @@ export function channelOf(packet: Packet): Channel {
   return packet.body.length > CONTROL_BODY_BYTES_MAX ? 'bulk' : 'control';
 }
 
-/** An upper bound of the payload of a packet's frame, in bytes, before it is encoded. */
+/** Returns an upper bound on a packet's encoded payload size, without encoding it. */
 export function payloadBytesMax(packet: Packet): number {
   // The longest message without entries has seven numbers of at most eight bytes.
   if (packet.kind !== 'raft') {
@@ -81,7 +81,7 @@ export function payloadBytesMax(packet: Packet): number {
   }
   if (packet.message.kind !== 'append') return 64;
   let bytes = 64;
-  // A kind, a term and a length: 1 + 8 + 8.
+  // Per-entry overhead: up to 1 byte for the kind, 8 for the term and 8 for the length.
   for (const { data } of packet.message.entries) bytes += data.length + 17;
   return bytes;
 }
@@ -114,5 +114,5 @@ function read(frame: Frame, reader: ByteReader, ends: Ends): Packet | null {
 }
 
 function assertCallId(callId: number): void {
-  assert(Number.isSafeInteger(callId) && callId >= 0, () => `${callId} is no call id`);
+  assert(Number.isSafeInteger(callId) && callId >= 0, () => `${callId} is not a valid call id`);
 }

@@ -14,38 +14,38 @@ import { Outbox } from './outbox.ts';
 import type { Channel } from './transport.ts';
 import { TunnelRefusal, type TunnelStream } from './tunnel.ts';
 
-/** What a connection tells whoever owns it at the time. Never after `onEnd`, which comes once. */
+/** Receives a connection's events. `onEnd` is called at most once and is the last event. */
 export interface ConnectionOwner {
-  /** The first bytes; null when they cannot be a preamble. */
+  /** Called with the peer's preamble, or with null if its first bytes are not a preamble. */
   onPreamble(connection: Connection, bytes: Uint8Array | null): void;
   onFrame(connection: Connection, frame: Frame): void;
-  /** `isRefusal`: the other side uses another transport. */
+  /** Called when the connection ends. `isRefusal` means that the peer uses another transport. */
   onEnd(connection: Connection, reason: string, isRefusal: boolean): void;
 }
 
-/** How a connection is made. */
+/** Options of `Connection`. */
 export interface ConnectionOptions {
   readonly socket: Socket | TunnelStream;
   readonly owner: ConnectionOwner;
   readonly outboxBytesMax: number;
-  /** Of frames after the handshake. */
+  /** Maximum frame size after the handshake. */
   readonly frameBytesMax: number;
 }
 
 const PING = encodeSignal(CONNECTION_KINDS.ping);
 
-/** One socket between two nodes: a preamble each way, then frames. Ends at the first sign of it. */
+/** A socket between two nodes. Each side sends a preamble, then frames. Closes on any error. */
 export class Connection {
-  /** Replaced when the handshake is over. */
+  /** The receiver of this connection's events. It changes when the handshake completes. */
   owner: ConnectionOwner;
-  /** Known from the preamble on the accepting side. */
+  /** The accepting side sets this from the peer's preamble. */
   channel: Channel = 'control';
   readonly outbox: Outbox;
 
   readonly #socket: Duplex & Pick<Socket, 'destroySoon'>;
   readonly #reader = new FrameReader(HANDSHAKE_BYTES_MAX);
   readonly #frameBytesMax: number;
-  /** The preamble while it is incomplete; null after it. */
+  /** The preamble bytes received so far; null once the preamble is complete. */
   #preamble: Uint8Array | null = new Uint8Array(0);
   #ended = false;
   #open = false;
@@ -58,7 +58,7 @@ export class Connection {
     this.#frameBytesMax = frameBytesMax;
     this.outbox = new Outbox(socket, outboxBytesMax);
     this.#socket.on('data', (chunk: Buffer) => this.#onData(chunk));
-    // A dead process is noticed by the first of these; `close` alone can wait for queued bytes.
+    // React to whichever event comes first, because queued writes can delay `close`.
     this.#socket.on('end', () => this.#end('the other side closed it'));
     this.#socket.on('error', (error) =>
       this.#end(connectionProblem(error), error instanceof TunnelRefusal),
@@ -70,13 +70,13 @@ export class Connection {
     return this.#ended;
   }
 
-  /** Sends a few bytes now, behind whatever waits already. */
+  /** Queues a short message after any pending data and flushes immediately. */
   say(bytes: Uint8Array): void {
     this.outbox.room(bytes.length)?.raw(bytes);
     this.outbox.flush();
   }
 
-  /** The handshake is over: frames may have their full size. */
+  /** Marks the handshake as complete and raises the frame size limit. */
   open(): void {
     this.#open = true;
     this.#reader.allow(this.#frameBytesMax);
@@ -91,13 +91,13 @@ export class Connection {
     this.#socket.resume();
   }
 
-  /** Closes at once. `onEnd` is not called: the owner knows. */
+  /** Closes the socket immediately, without calling `onEnd`. */
   close(): void {
     this.#ended = true;
     this.#socket.destroy();
   }
 
-  /** Closes when `lastWords` were sent; the peer reads them before it sees the end. */
+  /** Sends `lastWords`, then closes the socket once they have been written. */
   closeAfter(lastWords: Uint8Array, onClosed: () => void): void {
     if (this.#ended) return;
     this.say(lastWords);
@@ -111,9 +111,9 @@ export class Connection {
     this.say(PING);
   }
 
-  /** Whether nothing was heard for `silenceMsMax`; to be asked now and then. */
+  /** Whether no data has been received for `silenceMsMax`. Call it periodically. */
   isSilent(nowMs: number, silenceMsMax: number): boolean {
-    // A paused socket hears nothing because we do not listen.
+    // A paused socket cannot receive data, so it does not count as idle.
     if (this.#heard || this.#socket.isPaused()) this.#heardAtMs = nowMs;
     this.#heard = false;
     return nowMs - this.#heardAtMs >= silenceMsMax;
@@ -128,7 +128,7 @@ export class Connection {
   #onData(chunk: Buffer): void {
     if (this.#ended) return;
     this.#heard = true;
-    // Plain views: those of a Buffer are dearer, and Node does not use this memory again.
+    // Uint8Array views are cheaper than Buffer views. Node does not reuse the chunk's memory.
     const bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
     const rest = this.#preamble === null ? bytes : this.#takePreamble(bytes, this.#preamble);
     if (rest.length === 0 || this.#ended) return;

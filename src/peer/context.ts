@@ -9,34 +9,34 @@ import type { PeerLimits } from './limits.ts';
 import type { Channel, Hello } from './transport.ts';
 import type { Tunnel } from './tunnel.ts';
 
-/** What every connection of a node is made with. */
+/** Settings and services shared by all peer connections of a node. */
 export interface PeerContext {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
   readonly limits: PeerLimits;
-  /** Shared by the nodes of a cluster; null when connections need no proof. */
+  /** The secret shared by the nodes of a cluster; null if none is required. */
   readonly secret: string | null;
-  /** Below everything else; null: connections are not encrypted. */
+  /** The TLS layer; null if connections are not encrypted. */
   readonly tls: PeerTls | null;
-  /** Above TLS; null: the handshake and frames go directly on the socket. */
+  /** The tunnel protocol on top of TCP or TLS; null if frames are sent directly on the socket. */
   readonly tunnel: Tunnel | null;
-  /** This life of this node. */
+  /** A random id that changes each time this node starts. */
   readonly session: string;
-  /** What this node says of itself now. */
+  /** Returns this node's current description, for the handshake. */
   hello(): Hello;
-  /** Null to go on with a peer, or why not. */
+  /** Returns null to accept a peer, or the reason for rejecting it. */
   admit(peer: Hello): string | null;
 }
 
-/** Who this node is, as it tells a peer. */
+/** Returns the identity that this node sends in a handshake. */
 export function ownIdentity(context: PeerContext): Identity {
   return { hello: context.hello(), session: context.session };
 }
 
 /**
- * The first bytes of a connection. Their nonce does not come from the Random port: the proofs rest
- * on nobody being able to foresee it.
+ * Creates the preamble that starts a connection. The nonce comes from node:crypto rather than
+ * `context.random`, because authentication requires it to be unpredictable.
  */
 export function makePreamble(context: PeerContext, channel: Channel): Uint8Array {
   return encodePreamble({
@@ -47,7 +47,7 @@ export function makePreamble(context: PeerContext, channel: Channel): Uint8Array
   });
 }
 
-/** What the other side's preamble says against going on; null when nothing. */
+/** Returns why the peer's preamble is incompatible with this node, or null if it is compatible. */
 export function preambleProblem(context: PeerContext, preamble: Preamble): string | null {
   if (preamble.version !== PROTOCOL_VERSION) {
     return `it speaks peer protocol ${preamble.version} and this node ${PROTOCOL_VERSION}`;
@@ -55,15 +55,15 @@ export function preambleProblem(context: PeerContext, preamble: Preamble): strin
   if (preamble.secret === (context.secret !== null)) return null;
   return preamble.secret
     ? 'it has a cluster secret and this node has none'
-    : 'it has no cluster secret and this node asks for one';
+    : 'it has no cluster secret and this node requires one';
 }
 
-/** Why a node that said who it is cannot be talked to; null when it can. */
+/** Returns why a peer with this identity must be rejected, or null to accept it. */
 export function identityProblem(context: PeerContext, { hello, session }: Identity): string | null {
   const own = context.hello();
   if (hello.incarnation === own.incarnation && session !== context.session) {
     return `another process runs with the data directory of ${own.id} (${own.incarnation})`;
   }
-  if (hello.id === own.id) return `${own.id} is the id of the other node as well`;
+  if (hello.id === own.id) return `both nodes have the id ${own.id}`;
   return context.admit(hello);
 }

@@ -26,35 +26,35 @@ import {
 import type { Channel } from './transport.ts';
 import { SAME_TRANSPORT, TunnelStream } from './tunnel.ts';
 
-/** What a link tells the transport. */
+/** The callbacks from a link to its transport. */
 export interface LinkEvents {
-  /** Whether another link to the same node is further on: then this one waits. */
+  /** Whether another link has already reached node `id`. If so, this link waits. */
   isTaken(link: Link, id: NodeId): boolean;
-  /** Both sockets are confirmed. */
+  /** Called when both sockets have completed the handshake. */
   onOpen(link: Link, identity: Identity): void;
-  /** It was open and is not any more; it dials again by itself. */
+  /** Called when an open link closes. The link reconnects automatically. */
   onLost(link: Link, reason: string): void;
   onRefused(link: Link, reason: string): void;
 }
 
-/** Where a link goes. */
+/** The destination of a link. */
 export interface LinkTarget {
   readonly address: Address;
   readonly at: HostPort;
-  /** Null: whoever answers. */
+  /** The expected node id; null accepts any node. */
   readonly id: NodeId | null;
-  /** Dialled back because it dialled us; goes when their connections go. */
+  /** True if the link exists only because the peer dialled us. Removed when it disconnects. */
   readonly temporary: boolean;
 }
 
-/** How soon to dial again: after an accident, or after a no. */
+/** The reconnect backoff: `soon` after a network failure, `slow` after a rejection. */
 export type Pace = 'soon' | 'slow';
 
 const CONFIRM = encodeSignal(CONNECTION_KINDS.confirm);
 
 /**
- * Our side of the way to one address: a control socket, then a bulk socket to the same process.
- * Either both are open or, after a wait, both are dialled again.
+ * The outgoing connections to one address: a control socket and a bulk socket to the same process.
+ * If either fails, both are closed and dialled again after a delay.
  */
 export class Link implements ConnectionOwner {
   target: LinkTarget;
@@ -62,7 +62,7 @@ export class Link implements ConnectionOwner {
   readonly #events: LinkEvents;
   #control: Connection | null = null;
   #bulk: Connection | null = null;
-  /** Who is there, from the first welcome on. */
+  /** The peer's identity, known once its first welcome frame arrives. */
   #identity: Identity | null = null;
   #handshake: { readonly channel: Channel; transcript: Transcript; hello: Uint8Array } | null =
     null;
@@ -70,10 +70,10 @@ export class Link implements ConnectionOwner {
   #stopped = false;
   #failures = 0;
   #refusals = 0;
-  /** What was wrong with the certificate there, the last time; empty: nothing. */
+  /** The last error in the peer's certificate; empty if there was none. */
   #problem = '';
   #timer: Timer | null = null;
-  /** It waits after an accident, to dial again. */
+  /** True while waiting to reconnect after a network failure. */
   #resting = false;
 
   constructor(context: PeerContext, target: LinkTarget, events: LinkEvents) {
@@ -82,12 +82,12 @@ export class Link implements ConnectionOwner {
     this.#events = events;
   }
 
-  /** Who is there, once somebody answered; who should be before. */
+  /** The peer's id from the handshake or, before that, the expected id. */
   get id(): NodeId | null {
     return this.#identity?.hello.id ?? this.target.id;
   }
 
-  /** Someone is there and the sockets are open or being opened. */
+  /** Whether the peer has identified itself. The bulk socket may still be connecting. */
   get claimed(): boolean {
     return this.#identity !== null;
   }
@@ -96,7 +96,7 @@ export class Link implements ConnectionOwner {
     return this.#open;
   }
 
-  /** The sockets, for those who send; empty while the link is not open. */
+  /** Returns the connection for `channel`, or null if the link is not open. */
   connection(channel: Channel): Connection | null {
     if (!this.#open) return null;
     return channel === 'control' ? this.#control : this.#bulk;
@@ -106,18 +106,18 @@ export class Link implements ConnectionOwner {
     this.#dial('control');
   }
 
-  /** Who is there has just dialled us: ends the wait after an accident. */
+  /** Skips the backoff after a network failure. Called when the peer has just dialled us. */
   hurry(): void {
     if (this.#resting) this.#redial();
   }
 
-  /** Closes and dials no more. Tells nobody. */
+  /** Closes the link permanently, without emitting an event. */
   stop(): void {
     this.#stopped = true;
     this.#drop();
   }
 
-  /** Closes, and dials again at that pace. Tells nobody. */
+  /** Closes the link and reconnects with the given backoff, without emitting an event. */
   restart(pace: Pace): void {
     this.#drop();
     if (!this.#stopped) this.#again(pace);
@@ -126,7 +126,7 @@ export class Link implements ConnectionOwner {
   onPreamble(connection: Connection, bytes: Uint8Array | null): void {
     const theirs = bytes && decodePreamble(bytes);
     if (bytes === null || theirs === null) {
-      const text = 'something that is not a quorlite node answers there, or one that uses TLS';
+      const text = 'the server at this address is not a quorlite node, or it uses TLS';
       this.#refused(`${text} or another peer transport; ${SAME_TRANSPORT}`);
       return;
     }
@@ -145,7 +145,7 @@ export class Link implements ConnectionOwner {
 
   onFrame(connection: Connection, frame: Frame): void {
     if (this.#handshake === null) {
-      this.#failed('it sent a frame where only we send', 'slow');
+      this.#failed('the peer sent an unexpected frame on an outgoing connection', 'slow');
       return;
     }
     const { hello, transcript } = this.#handshake;
@@ -172,7 +172,7 @@ export class Link implements ConnectionOwner {
       return;
     }
     if (this.#identity !== null && this.#identity.session !== identity.session) {
-      this.#failed('it restarted between two sockets', 'soon');
+      this.#failed('the peer restarted during connection setup', 'soon');
       return;
     }
     if (this.#events.isTaken(this, identity.hello.id)) {
@@ -191,7 +191,7 @@ export class Link implements ConnectionOwner {
   #problemWith(identity: Identity): string | null {
     const { id } = identity.hello;
     if (this.target.id !== null && this.target.id !== id) {
-      return `${this.target.id} was expected there and ${id} answers`;
+      return `expected node ${this.target.id} at this address, found ${id}`;
     }
     const problem = identityProblem(this.#context, identity);
     return problem === null ? null : `this node does not accept ${id}: ${problem}`;
@@ -224,16 +224,14 @@ export class Link implements ConnectionOwner {
     const preamble = makePreamble(this.#context, channel);
     const transcript = { dialler: preamble, acceptor: new Uint8Array(0) };
     this.#handshake = { channel, transcript, hello: new Uint8Array(0) };
-    this.#wait(limits.connectTimeoutMs, () => this.#failed('connecting took too long', 'soon'));
+    this.#wait(limits.connectTimeoutMs, () => this.#failed('connecting timed out', 'soon'));
     const begin = (): void => {
       if (stream !== null) tunnel?.dial(socket, stream, authorityOf(this.target.address));
       connection.say(preamble);
     };
     socket.once('connect', () => {
       if (connection.ended) return;
-      this.#wait(limits.handshakeTimeoutMs, () =>
-        this.#failed('the handshake took too long', 'soon'),
-      );
+      this.#wait(limits.handshakeTimeoutMs, () => this.#failed('the handshake timed out', 'soon'));
       if (secure === null) begin();
     });
     secure?.once('secureConnect', () => {
@@ -244,12 +242,16 @@ export class Link implements ConnectionOwner {
     });
   }
 
-  /** Its certificate cannot be accepted, which only an operator can change. */
+  /** Logs a rejected peer certificate and retries slowly, because an operator must fix it. */
   #distrusted(problem: string): void {
     const { address, id } = this.target;
     if (this.#problem !== problem) {
       const reason = problem;
-      this.#context.logger.warn?.('Cannot trust the node there', { address, id, reason });
+      this.#context.logger.warn?.('Cannot verify the certificate of a peer', {
+        address,
+        id,
+        reason,
+      });
     }
     this.#problem = problem;
     this.restart('slow');
@@ -289,7 +291,7 @@ export class Link implements ConnectionOwner {
     const least = pace === 'soon' ? limits.backoffMsMin : limits.refusedBackoffMsMin;
     const times = pace === 'soon' ? this.#failures++ : this.#refusals++;
     const delayMs = Math.min(most, least * 2 ** Math.min(times, 20));
-    // Half of it is random: nodes that lost each other together do not come back together.
+    // Add jitter, so that nodes that disconnected together do not all reconnect at once.
     this.#resting = pace === 'soon';
     this.#wait(between(random, Math.ceil(delayMs / 2), Math.ceil(delayMs) + 1), () => {
       this.#redial();

@@ -58,7 +58,7 @@ describe('FrameReader', () => {
     assert.deepEqual(read(new FrameReader(FRAME_BYTES_MAX), ...chunks), frames);
   });
 
-  test('reads any frames in any pieces', () => {
+  test('reads arbitrary frames in arbitrary chunks', () => {
     const cuts = fc.array(fc.nat(60), { minLength: 1, maxLength: 30 });
     fc.assert(
       fc.property(fc.array(anyFrame, { maxLength: 6 }), cuts, (frames, sizes) => {
@@ -74,7 +74,7 @@ describe('FrameReader', () => {
     );
   });
 
-  test('keeps what it handed out when more arrives', () => {
+  test('does not overwrite delivered frames when more data arrives', () => {
     const bytes = encode(frame(40, 1), frame(40, 2));
     const reader = new FrameReader(FRAME_BYTES_MAX);
     const first = read(reader, bytes.slice(0, 30), bytes.slice(30, 70));
@@ -82,7 +82,7 @@ describe('FrameReader', () => {
     assert.deepEqual(first, [frame(40, 1)]);
   });
 
-  test('never throws on bytes of a stranger', () => {
+  test('never throws on arbitrary bytes', () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 100 }), { maxLength: 5 }), (chunks) => {
         const seen = read(new FrameReader(FRAME_BYTES_MAX), ...chunks);
@@ -92,7 +92,7 @@ describe('FrameReader', () => {
     );
   });
 
-  test('refuses a frame over the limit at its header, whole or in pieces', () => {
+  test('rejects an oversized frame from its header alone, even if that is split', () => {
     const bytes = encode(frame(FRAME_BYTES_MAX + 1)).subarray(0, FRAME_HEADER_BYTES);
     const message = 'a frame of 4097 bytes is over the limit of 4096';
     assert.deepEqual(read(new FrameReader(FRAME_BYTES_MAX), bytes), [message]);
@@ -103,7 +103,7 @@ describe('FrameReader', () => {
     assert.equal(read(reader, encode(frame(FRAME_BYTES_MAX))).length, 1);
   });
 
-  test('notices a damaged length before it waits for it', () => {
+  test('detects a damaged length without waiting for the payload', () => {
     const bytes = encode(frame(10));
     bytes[6] = 1;
     assert.deepEqual(read(new FrameReader(2 ** 30), bytes), ['a frame header is damaged']);
@@ -112,7 +112,7 @@ describe('FrameReader', () => {
     ]);
   });
 
-  test('stops when onFrame says so', () => {
+  test('stops when onFrame returns false', () => {
     const seen: Frame[] = [];
     const bytes = encode(frame(1), frame(2, 1));
     new FrameReader(FRAME_BYTES_MAX).push(bytes, (each) => {

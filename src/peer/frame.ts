@@ -8,21 +8,21 @@ import type { GroupId } from '../base/ids.ts';
  *
  *   0  crc32    of everything after it, so that one call covers header and payload
  *   4  length   of the payload
- *   8  kind     what the payload is
- *   9  flags    its small booleans
- *   10 fold     xor of the other header fields: a damaged length is noticed before it is waited for
- *   12 group    or 0
+ *   8  kind     the payload type
+ *   9  flags    boolean fields of the payload
+ *   10 fold     xor of the other header fields; detects a damaged length without the payload
+ *   12 group    the group id, or 0
  *
  * docs/wire.md has the payloads.
  */
 
-/** Bytes before the payload. */
+/** Size of a frame header. */
 export const FRAME_HEADER_BYTES = 16;
 
-/** Makes a header of zeros wrong. */
+/** Mixed into the header check, so that an all-zero header is invalid. */
 const FOLD_SALT = 0x5153;
 
-/** One frame as it was received: the payload is a view of memory that is not written again. */
+/** A received frame. Its payload is a view of memory that is never overwritten. */
 export interface Frame {
   readonly kind: number;
   readonly flags: number;
@@ -30,14 +30,14 @@ export interface Frame {
   readonly payload: Uint8Array;
 }
 
-/** Leaves room for a header; returns where it is, for `endFrame`. */
+/** Reserves space for a frame header and returns its offset, to be passed to `endFrame`. */
 export function beginFrame(writer: ByteWriter): number {
   const at = writer.length;
   writer.u32(0).u32(0).u32(0).u32(0);
   return at;
 }
 
-/** Fills in the header at `at`, now that the payload behind it is complete. */
+/** Fills in the header at offset `at` after the payload has been written. */
 export function endFrame(
   writer: ByteWriter,
   at: number,
@@ -52,12 +52,12 @@ export function endFrame(
   writer.patchU32(at, crc32(writer.view(at + 4)));
 }
 
-/** Cuts a stream of bytes into frames, whatever the sizes of its pieces. Never throws. */
+/** Splits a byte stream into frames, regardless of chunk boundaries. Never throws. */
 export class FrameReader {
   #frameBytesMax: number;
-  /** The beginning of a header, while it is shorter than one. */
+  /** Buffers a partially received header. */
   readonly #head = new Uint8Array(FRAME_HEADER_BYTES);
-  /** The frame being assembled, once its header is known; a new one each, so views of it stay. */
+  /** Buffers a partially received frame. Never reused, so that payload views stay valid. */
   #whole: Uint8Array | null = null;
   #have = 0;
 
@@ -65,14 +65,14 @@ export class FrameReader {
     this.#frameBytesMax = frameBytesMax;
   }
 
-  /** Changes the limit, once the sender is known. */
+  /** Changes the maximum frame size. Called after the handshake. */
   allow(frameBytesMax: number): void {
     this.#frameBytesMax = frameBytesMax;
   }
 
   /**
    * Calls `onFrame` for every frame that `chunk` completes, in order, until it returns false.
-   * Returns null, or what is wrong: then the stream cannot be read any further.
+   * Returns null on success, or an error message, after which the stream is unusable.
    */
   push(chunk: Uint8Array, onFrame: (frame: Frame) => boolean): string | null {
     let at = 0;
@@ -100,7 +100,7 @@ export class FrameReader {
     return null;
   }
 
-  /** Adds to the frame that was begun; returns where the rest starts, -1 for a wrong header. */
+  /** Continues a partial frame. Returns the bytes consumed, or -1 if the header is invalid. */
   #complete(chunk: Uint8Array): number {
     let at = 0;
     if (this.#whole === null) {
@@ -158,7 +158,7 @@ function frameOf(whole: Uint8Array): Frame {
   };
 }
 
-/** Memory that is not cleared first: every byte of it is written before it is read. */
+/** Allocates uninitialized memory. The caller must write every byte before reading it. */
 function allocate(length: number): Uint8Array {
   const { buffer } = Buffer.allocUnsafeSlow(length);
   return new Uint8Array(buffer, 0, length);

@@ -33,11 +33,11 @@ const METHOD = must(SERVICE['Exchange'], () => 'The service Peer has no method E
 const CONTENT = { 'content-type': 'application/grpc' };
 const UNIMPLEMENTED = '12';
 
-/** Before each message: whether it is compressed, and its length. */
+/** Size of the gRPC message prefix: a compression flag and a length. */
 const PREFIX_BYTES = 5;
-/** A tag, a length and the data. */
+/** Maximum protobuf message size: a field tag, a length and the data. */
 const MESSAGE_BYTES_MAX = 1 + 3 + CHUNK_BYTES_MAX;
-/** Bytes in flight; the default allows only 64 KiB per round trip. */
+/** The HTTP/2 flow control window. The default allows only 64 KiB per round trip. */
 const WINDOW_BYTES = 4 * 1024 * 1024;
 const settings = {
   enablePush: false,
@@ -64,7 +64,7 @@ function accept(socket: Socket, stream: TunnelStream): void {
   watch(session, stream);
   let isTaken = false;
   session.on('stream', (call, headers) => {
-    // A call that is turned away, or reset by its client, does not end the connection.
+    // A call that is rejected, or reset by the client, must not close the connection.
     call.on('error', () => undefined);
     if (isTaken || call.closed || call.destroyed) call.close(constants.NGHTTP2_REFUSED_STREAM);
     else if (headers[':path'] === METHOD.path) {
@@ -92,7 +92,7 @@ function attach(call: Http2Stream, stream: TunnelStream): void {
     rest = deliver(rest.length === 0 ? bytes : Buffer.concat([rest, bytes]), stream);
   });
   call.on('error', (error) => stream.destroy(explain(error)));
-  // An error may follow the end, and says more.
+  // Delay the close, because an `error` event with a specific reason may follow.
   const end = (): void => void setImmediate(() => stream.destroy());
   call.on('end', end).on('close', end);
   stream.attach({
@@ -107,7 +107,7 @@ function attach(call: Http2Stream, stream: TunnelStream): void {
   });
 }
 
-/** Passes on the complete messages in `bytes`, and returns what follows them. */
+/** Delivers the complete messages in `bytes` and returns the remaining bytes. */
 function deliver(bytes: Buffer, stream: TunnelStream): Buffer {
   let rest = bytes;
   while (rest.length >= PREFIX_BYTES && !stream.destroyed) {
@@ -123,7 +123,7 @@ function deliver(bytes: Buffer, stream: TunnelStream): Buffer {
   return rest;
 }
 
-/** The data of a `Chunk`, or what is wrong with it. */
+/** Decodes a `Chunk` message. Returns its data or an error message. */
 function decode(message: Buffer): Uint8Array | string {
   try {
     return (METHOD.requestDeserialize(message) as { data: Uint8Array }).data;

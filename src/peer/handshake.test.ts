@@ -90,7 +90,7 @@ describe('the handshake', () => {
       assert.deepEqual(decodeRefusal(no, hello.payload, transcript, secret), refusal);
     });
 
-    test(`takes any bytes without throwing ${how}`, () => {
+    test(`never throws on arbitrary bytes ${how}`, () => {
       fc.assert(
         fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(6), (payload, kind) => {
           const frame = { kind, flags: 0, group: 0, payload };
@@ -104,19 +104,19 @@ describe('the handshake', () => {
     });
   }
 
-  test('what a newer node says of itself beyond what is known here is left unread', () => {
+  test('ignores unknown fields in the hello of a newer node', () => {
     const hello = frameOf(encodeHello(identity, transcript, null));
     const payload = Uint8Array.of(...hello.payload, 0, 0, 1, 2, 3);
     assert.deepEqual(decodeHello({ ...hello, payload }, transcript, null), identity);
   });
 
-  test('a proof holds for one side, one hello and one connection', () => {
+  test('an HMAC is valid for only one side, one hello and one connection', () => {
     const secret = 'correct horse';
     const bytes = encodeHello(identity, transcript, secret);
     const hello = frameOf(bytes);
     const refused = (frame: Frame, over = transcript, known = secret): void => {
       const seen = decodeHello(frame, over, known);
-      assert.ok(typeof seen === 'string' && seen.startsWith('the cluster secret'));
+      assert.ok(typeof seen === 'string' && seen.endsWith('different cluster secrets'));
     };
     refused(hello, { ...transcript, acceptor: encodePreamble(preamble(3)) });
     refused(hello, { dialler: transcript.acceptor, acceptor: transcript.dialler });
@@ -132,17 +132,20 @@ describe('the handshake', () => {
     assert.ok(typeof seen === 'string' && seen.includes('does not have'));
   });
 
-  test('a refusal without proof is marked, and cannot make a node give up', () => {
+  test('an unauthenticated refusal is marked as such and cannot stop a node', () => {
     const payload = encodeHello(identity, transcript, 'one').subarray(FRAME_HEADER_BYTES);
     const forged = frameOf(
       encodeRefusal({ reason: 'not-member: go away', self: true }, payload, transcript, 'two'),
     );
     const seen = decodeRefusal(forged, payload, transcript, 'one');
-    assert.match(seen?.reason ?? '', /^the node there does not have.*it says: not-member: go away/);
+    assert.match(
+      seen?.reason ?? '',
+      /^the remote node does not have.*it says: not-member: go away/,
+    );
     assert.equal(seen?.self, false);
   });
 
-  test('of another version only the version is read', () => {
+  test('reads only the version from a preamble of another protocol version', () => {
     const later = encodePreamble({ ...preamble(1), version: 9 });
     later[10] = 77;
     assert.equal(decodePreamble(later)?.version, 9);

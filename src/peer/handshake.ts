@@ -7,37 +7,37 @@ import { type Frame, beginFrame, endFrame } from './frame.ts';
 import type { Channel, Hello } from './transport.ts';
 
 /*
- * How a connection opens. The dialler is D, the acceptor A:
+ * The connection handshake between the dialling node D and the accepting node A:
  *
- *   D -> A  preamble            what is spoken here, and a nonce
+ *   D -> A  preamble            protocol version, channel and a nonce
  *   A -> D  preamble
  *   D -> A  hello + proof       the proof covers both preambles and the hello
  *   A -> D  welcome + proof     or refusal + proof; the proof covers the hello as well
- *   D -> A  confirm             D has verified A and wants this connection: it counts from here
+ *   D -> A  confirm             D has verified A; the connection is now open
  *
- * Proofs are empty without a cluster secret. D proves first, so that who only knows the port gets
- * nothing to try secrets against.
+ * A proof is an HMAC keyed with the cluster secret, and is empty without one. D authenticates
+ * first, so A reveals its identity only to a node that knows the secret.
  */
 
-/** Grows when a frame changes its meaning; peers with another number are refused. */
+/** Increase this when a frame changes its meaning. Peers with another version are rejected. */
 export const PROTOCOL_VERSION = 2;
 
-/** Bytes of a preamble; its first ten never change: magic and version. */
+/** Size of a preamble. In every version, its first ten bytes are the magic and the version. */
 export const PREAMBLE_BYTES = 32;
 
-/** No frame before the confirmation is longer: names, addresses and a proof. */
+/** Maximum frame size during the handshake: enough for names, addresses and an HMAC. */
 export const HANDSHAKE_BYTES_MAX: number = 16 * 1024;
 
-/** Frame kinds that belong to a connection and not to a packet. */
+/** Frame kinds for the handshake and keepalives. They do not carry packets. */
 export const CONNECTION_KINDS: Record<
   'hello' | 'welcome' | 'refusal' | 'confirm' | 'ping',
   number
 > = { hello: 1, welcome: 2, refusal: 3, confirm: 4, ping: 5 };
 
-/** What the port says to anybody who does not speak this protocol. */
+/** The response to a client that connects to the peer port with another protocol. */
 export const STRANGER_LINE = 'quorlite: this port is for other nodes; use the client port.\r\n';
 
-const WRONG_SECRET = 'the node there does not have the cluster secret of this node';
+const WRONG_SECRET = 'the remote node does not have the cluster secret of this node';
 
 const MAGIC = encodeText('QUORLITE');
 const NONCE_BYTES = 16;
@@ -49,37 +49,37 @@ const SECRET = 1;
 const CLUSTER = 1;
 const SELF = 1;
 
-/** The first words of each side. */
+/** The first message that each side sends on a new connection. */
 export interface Preamble {
   readonly version: number;
   readonly channel: Channel;
   /** The sender has a cluster secret. */
   readonly secret: boolean;
-  /** 16 bytes that nobody could foresee. */
+  /** 16 cryptographically random bytes. */
   readonly nonce: Uint8Array;
 }
 
-/** A process that said hello; another session of the same node is another life of it. */
+/** Identifies a running node process. A restarted node has a different `session`. */
 export interface Identity {
   readonly hello: Hello;
-  /** Sixteen hexadecimal digits made with the process's transport. */
+  /** Sixteen random hexadecimal digits, generated when the transport is created. */
   readonly session: string;
 }
 
-/** Both preambles, as bytes: what every proof covers. */
+/** The encoded preambles of both sides. Every handshake HMAC covers them. */
 export interface Transcript {
   readonly dialler: Uint8Array;
   readonly acceptor: Uint8Array;
 }
 
-/** Why the acceptor says no. */
+/** The reason why the accepting node rejects a connection. */
 export interface Refusal {
   readonly reason: string;
-  /** The dialler reached itself. */
+  /** True if the node has dialled its own address. */
   readonly self: boolean;
 }
 
-/** The bytes of a preamble. */
+/** Encodes a preamble. */
 export function encodePreamble(preamble: Preamble): Uint8Array {
   return new ByteWriter(PREAMBLE_BYTES)
     .raw(MAGIC)
@@ -91,7 +91,7 @@ export function encodePreamble(preamble: Preamble): Uint8Array {
     .copy();
 }
 
-/** The preamble in `bytes`; null when it is none. Of another version only the version counts. */
+/** Decodes a preamble; null if malformed. For other versions, only `version` is meaningful. */
 export function decodePreamble(bytes: Uint8Array): Preamble | null {
   if (bytes.length !== PREAMBLE_BYTES || !startsLikePreamble(bytes)) return null;
   const reader = new ByteReader(bytes, MAGIC.length);
@@ -111,7 +111,7 @@ export function startsLikePreamble(bytes: Uint8Array): boolean {
   return equalBytes(bytes.subarray(0, length), MAGIC.subarray(0, length));
 }
 
-/** The dialler's hello. */
+/** Encodes and signs the hello frame that the dialling node sends. */
 export function encodeHello(
   identity: Identity,
   transcript: Transcript,
@@ -121,7 +121,7 @@ export function encodeHello(
   return sign(CONNECTION_KINDS.hello, said, prove(secret, 'dialler', [said], transcript));
 }
 
-/** Who said hello, or why it cannot be accepted. */
+/** Verifies a hello frame. Returns the sender's identity or an error message. */
 export function decodeHello(
   frame: Frame,
   transcript: Transcript,
@@ -130,12 +130,12 @@ export function decodeHello(
   if (frame.kind !== CONNECTION_KINDS.hello) return 'a hello was expected';
   const { said, proof } = unsign(frame.payload, secret);
   if (!proves(proof, prove(secret, 'dialler', [said], transcript))) {
-    return 'the cluster secret of the dialling node is not the one of this node';
+    return 'the two nodes have different cluster secrets';
   }
   return decodeIdentity(said) ?? 'the hello is malformed';
 }
 
-/** The acceptor's answer to the hello in `frame`. */
+/** Encodes and signs the welcome frame with which a node accepts `hello`. */
 export function encodeWelcome(
   identity: Identity,
   hello: Frame,
@@ -147,7 +147,7 @@ export function encodeWelcome(
   return sign(CONNECTION_KINDS.welcome, said, proof);
 }
 
-/** Who welcomed us, or why it cannot be believed; `hello` is the payload that was sent. */
+/** Verifies the response to our `hello`. Returns the sender's identity or an error message. */
 export function decodeWelcome(
   frame: Frame,
   hello: Uint8Array,
@@ -162,7 +162,7 @@ export function decodeWelcome(
   return decodeIdentity(said) ?? 'the welcome is malformed';
 }
 
-/** The acceptor's no to a `hello`, of which this is the payload. */
+/** Encodes and signs the frame that rejects a hello. `hello` is that hello's payload. */
 export function encodeRefusal(
   { reason, self }: Refusal,
   hello: Uint8Array,
@@ -177,8 +177,8 @@ export function encodeRefusal(
 }
 
 /**
- * The refusal in `frame`; null when it is none. A node may give up because of a reason, so one that
- * comes without proof is marked: whoever answers there does not know our secret.
+ * Decodes a refusal frame, or returns null if `frame` is not one. Some reasons make a node stop, so
+ * a reason without a valid HMAC is marked as coming from a node without the cluster secret.
  */
 export function decodeRefusal(
   frame: Frame,
@@ -198,7 +198,7 @@ export function decodeRefusal(
   return { reason, self: flags === SELF };
 }
 
-/** A frame that is all header: confirm or ping. */
+/** Encodes a frame without a payload: confirm or ping. */
 export function encodeSignal(kind: number): Uint8Array {
   const writer = new ByteWriter(16);
   endFrame(writer, beginFrame(writer), { kind, flags: 0, group: 0 });
@@ -223,7 +223,7 @@ function encodeIdentity({ hello, session }: Identity): Uint8Array {
   return writer.copy();
 }
 
-/** What a newer node says behind the fields known here is left unread. */
+/** Decodes an identity, ignoring any trailing fields added by newer versions. */
 function decodeIdentity(said: Uint8Array): Identity | null {
   const reader = new ByteReader(said);
   const flags = reader.u8();
@@ -263,7 +263,7 @@ function sign(kind: number, said: Uint8Array, proof: Uint8Array): Uint8Array {
   return writer.copy();
 }
 
-/** The proof is at the end, and of a known length. */
+/** Splits a payload into its message and the fixed-length HMAC at its end. */
 function unsign(
   payload: Uint8Array,
   secret: string | null,
@@ -273,7 +273,7 @@ function unsign(
   return { said: payload.subarray(0, at), proof: payload.subarray(at) };
 }
 
-/** The label keeps one side's proof from being played back as the other's. */
+/** Computes a handshake HMAC. The label prevents replaying one side's HMAC as the other's. */
 function prove(
   secret: string | null,
   label: 'dialler' | 'acceptor' | 'refusal',

@@ -1,34 +1,35 @@
-/** Sizes and times of the connections between nodes; every queue and every wait has one. */
+/** Size limits and timeouts of the connections between nodes. */
 export interface PeerLimits {
-  /** Bytes of one frame without its header. */
+  /** Maximum size of a frame, excluding its header. */
   readonly frameBytesMax: number;
-  /** Bytes waiting for one control socket. */
+  /** Maximum bytes queued for one control socket. */
   readonly controlBytesMax: number;
-  /** Bytes waiting for one bulk socket. */
+  /** Maximum bytes queued for one bulk socket. */
   readonly bulkBytesMax: number;
-  /** From the first byte of a connection to its acceptance. */
+  /** Time allowed for a new connection to complete its handshake. */
   readonly handshakeTimeoutMs: number;
   readonly connectTimeoutMs: number;
-  /** How often a connection says something when it has nothing to say. */
+  /** Interval between keepalive pings. */
   readonly pingIntervalMs: number;
-  /** A connection that neither received nor got rid of a byte for this long is dead. */
+  /** A connection that receives no data for this long is closed. */
   readonly silenceMsMax: number;
-  /** First wait before dialling again; doubles. */
+  /** Initial delay before reconnecting. It doubles after each failure. */
   readonly backoffMsMin: number;
   readonly backoffMsMax: number;
-  /** The same after a refusal, which only an operator can change. */
+  /** Initial delay before reconnecting after a rejection, which usually needs an operator. */
   readonly refusedBackoffMsMin: number;
   readonly refusedBackoffMsMax: number;
-  /** Accepted sockets that have not said who they are; a new one takes the place of the first. */
+  /** Maximum concurrent incoming handshakes. At the limit, the oldest one is closed. */
   readonly handshakesMax: number;
 }
 
 /**
- * `frameBytesMax`: an append carries about 1 MiB of entries, or one entry of any size; the largest
- * command allowed must stay a little below it. `bulkBytesMax`: one such frame, because an empty
- * queue takes every frame that is allowed at all. `controlBytesMax`: control frames are below
- * 17 KiB, so this is hundreds of waiting calls. `silenceMsMax`: five pings; longer than any pause
- * of the garbage collector or the event loop, and elections do not wait for it.
+ * The default limits.
+ * - `frameBytesMax` must slightly exceed the largest allowed command, which is sent in one frame.
+ * - `bulkBytesMax` is one frame of maximum size, which an empty queue accepts in any case.
+ * - `controlBytesMax` holds hundreds of calls, because control frames are below 17 KiB.
+ * - `silenceMsMax` is five pings, longer than any garbage collection or event loop pause. Elections
+ *   do not depend on it.
  */
 export const DEFAULT_LIMITS: PeerLimits = {
   frameBytesMax: 64 * 1024 * 1024,

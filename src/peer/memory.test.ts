@@ -41,7 +41,7 @@ test('partition() keeps sides apart until heal()', async () => {
   await a.until(() => a.transport.connected().length === 2, 'two connections again');
 });
 
-test('drop() loses what it says yes to', async () => {
+test('packets for which drop() returns true are lost', async () => {
   const network = new MemoryNetwork({ clock: realClock });
   await using nodes = new Stage(arenaOf(network));
   const [a, b] = await nodes.pair();
@@ -53,7 +53,7 @@ test('drop() loses what it says yes to', async () => {
   assert.deepEqual(b.packets[0]?.packet, numbered(2, 2));
 });
 
-test('schedule decides when a way delivers', async () => {
+test('the schedule option controls when packets are delivered', async () => {
   const held: (() => void)[] = [];
   const network = new MemoryNetwork({
     clock: realClock,

@@ -7,28 +7,28 @@ import { FrameReader } from './frame.ts';
 import { DEFAULT_LIMITS } from './limits.ts';
 import type { Channel, Hello, Packet, Transport, TransportEvents } from './transport.ts';
 
-/** One way of one connection. */
+/** One direction of one channel between two nodes. */
 export interface MemoryWay {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly channel: Channel;
 }
 
-/** How a `MemoryNetwork` is made. */
+/** Options of `MemoryNetwork`. */
 export interface MemoryNetworkOptions {
   readonly clock: Clock;
-  /** When a batch arrives; at the end of the turn when missing. May reorder ways, or delay. */
+  /** Schedules a batch's delivery, to simulate delays. Default: at the end of the current turn. */
   readonly schedule?: (deliver: () => void, way: MemoryWay) => void;
 }
 
 /**
- * A network without sockets: connections between transports of one process that end, refuse, cut
- * and lose like real ones. Every packet takes the way through the codec, so what cannot be encoded
- * fails here too, and nobody shares memory with a peer by accident.
+ * An in-process network that simulates disconnects, rejections, partitions and packet loss. Every
+ * packet is encoded and decoded, so encoding errors show up as they would over TCP, and nodes never
+ * share memory by accident.
  */
 export class MemoryNetwork {
   readonly clock: Clock;
-  /** Packets it says yes to are lost; may be replaced at any time. */
+  /** Packets for which this returns true are dropped. It may be replaced at any time. */
   drop: (from: NodeId, to: NodeId, packet: Packet) => boolean = () => false;
   readonly #schedule: (deliver: () => void, way: MemoryWay) => void;
   readonly #listening = new Map<Address, MemoryTransport>();
@@ -40,12 +40,12 @@ export class MemoryNetwork {
     this.#schedule = options.schedule ?? ((deliver) => clock.defer(deliver));
   }
 
-  /** A node's transport; it listens on `hello.peerAddress`. */
+  /** Creates a node's transport, which listens on `hello.peerAddress`. */
   transport(hello: Hello): MemoryTransport {
     return new MemoryTransport(this, hello);
   }
 
-  /** Ends the connection of two nodes, and lets them have no other until `heal`. */
+  /** Disconnects two nodes and prevents them from reconnecting until `heal` is called. */
   cut(left: NodeId, right: NodeId): void {
     this.#cuts.add(pairOf(left, right));
     for (const transport of this.#listening.values()) {
@@ -53,7 +53,7 @@ export class MemoryNetwork {
     }
   }
 
-  /** Cuts every pair of nodes that are not in one of `sides` together. */
+  /** Partitions the network, so that only nodes in the same one of `sides` can communicate. */
   partition(...sides: readonly (readonly NodeId[])[]): void {
     const ids = [...this.#listening.values()].map(({ id }) => id);
     for (const left of ids) {
@@ -64,41 +64,41 @@ export class MemoryNetwork {
     }
   }
 
-  /** Takes back every cut, or that of two nodes. */
+  /** Lets the two given nodes reconnect or, without arguments, all nodes. */
   heal(left?: NodeId, right?: NodeId): void {
     if (left === undefined || right === undefined) this.#cuts.clear();
     else this.#cuts.delete(pairOf(left, right));
   }
 
-  /** For transports. */
+  /** Whether the two nodes are partitioned from each other. Used by `MemoryTransport`. */
   isCut(left: NodeId, right: NodeId): boolean {
     return this.#cuts.has(pairOf(left, right));
   }
 
-  /** For transports. */
+  /** Schedules the delivery of a batch of packets. Used by `MemoryTransport`. */
   schedule(deliver: () => void, way: MemoryWay): void {
     this.#schedule(deliver, way);
   }
 
-  /** For transports: null stops listening. */
+  /** Registers the transport that listens on `address`; null unregisters it. */
   listen(address: Address, transport: MemoryTransport | null): void {
     if (transport === null) this.#listening.delete(address);
     else this.#listening.set(address, transport);
   }
 
-  /** For transports: who listens there. */
+  /** Returns the transport that listens on `address`, or null. */
   at(address: Address): MemoryTransport | null {
     return this.#listening.get(address) ?? null;
   }
 }
 
-/** An address to be connected to, and who is expected there. */
+/** An address to connect to, and the node id expected there. */
 interface Wanted {
   readonly address: Address;
   id: NodeId | null;
 }
 
-/** One life of a connection, shared by its two ends. */
+/** The state shared by both ends of a connection. A reconnect creates a new one. */
 interface Pipe {
   live: boolean;
 }
@@ -185,7 +185,7 @@ export class MemoryTransport implements Transport {
 
   flush(): void {
     for (const peer of this.#peers.values()) {
-      // The control way first: the other one must bear that it is overtaken.
+      // Flush control first, so that its packets overtake bulk packets, as they can over TCP.
       this.#flushWay(peer, 'control');
       this.#flushWay(peer, 'bulk');
     }
@@ -212,7 +212,7 @@ export class MemoryTransport implements Transport {
     return Promise.resolve();
   }
 
-  /** Ends the connection to `id` on both sides. For the network. */
+  /** Closes the connection to `id` on both sides. Also used by `MemoryNetwork`. */
   lose(id: NodeId): void {
     const peer = this.#peers.get(id);
     if (peer === undefined) return;
@@ -253,7 +253,7 @@ export class MemoryTransport implements Transport {
       again(DEFAULT_LIMITS.backoffMsMin);
       return;
     }
-    // Who is connected already, through the other's dialling, is looked at again later.
+    // Already connected, possibly because the other node dialled first. Check again later.
     if (this.#peers.has(other.id)) {
       again(DEFAULT_LIMITS.backoffMsMin);
       return;
@@ -273,8 +273,9 @@ export class MemoryTransport implements Transport {
 
   #problemWith(wanted: Wanted, other: MemoryTransport): string | null {
     const expected = wanted.id ?? other.id;
-    if (expected !== other.id) return `${expected} was expected there and ${other.id} answers`;
-    if (other.id === this.id) return `${this.id} is the id of the other node as well`;
+    if (expected !== other.id)
+      return `expected node ${expected} at this address, found ${other.id}`;
+    if (other.id === this.id) return `both nodes have the id ${this.id}`;
     const refusal = other.#events?.admit(this.#hello) ?? null;
     if (refusal !== null) return refusal;
     const own = this.#events?.admit(other.#hello) ?? null;
@@ -282,7 +283,7 @@ export class MemoryTransport implements Transport {
   }
 
   #onConnected(transport: MemoryTransport, hello: Hello, pipe: Pipe): void {
-    // Another process with the same id: the newer connection is the one that was admitted.
+    // The new connection replaces any existing one to a node with the same id.
     this.lose(hello.id);
     this.#peers.set(hello.id, {
       transport,

@@ -4,7 +4,7 @@ import type { NodeId } from '../base/ids.ts';
 import type { Entry, EntryKind, Position } from '../raft/entry.ts';
 import type { Append, AppendReply, HeartbeatReply, Message } from '../raft/message.ts';
 
-/** Who a connection joins: the ends of a message are known from it and not in its bytes. */
+/** A message's sender and receiver. They are known from the connection and are not encoded. */
 export interface Ends {
   readonly from: NodeId;
   readonly to: NodeId;
@@ -35,7 +35,7 @@ const INDEX = 1;
 const ENTRY_KINDS: readonly EntryKind[] = ['normal', 'config', 'noop'];
 const ENTRY_CODES: Record<EntryKind, number> = { normal: 0, config: 1, noop: 2 };
 
-/** An entry is a kind, a term and a length of at least a byte each. */
+/** Minimum size of an encoded entry: one byte each for its kind, term and length. */
 const ENTRY_BYTES_MIN = 3;
 
 /** Writes the payload of a message; returns the flags of its frame. */
@@ -79,8 +79,8 @@ export function encodeMessage(writer: ByteWriter, message: Message): number {
 }
 
 /**
- * The message of a frame, or null when `kind` is no message. The caller checks the reader: after
- * a wrong payload it has failed, or has bytes left.
+ * Decodes a Raft message, or returns null if `kind` is unknown. The caller must check the reader:
+ * if it has failed or has bytes left, the payload was malformed.
  */
 export function decodeMessage(
   kind: number,
@@ -161,7 +161,7 @@ export function writeEntries(
   let expected = previous.index;
   for (const { index, term, kind, data } of entries) {
     expected++;
-    if (index !== expected) assert(false, () => `Entry ${index} stands where ${expected} must be`);
+    if (index !== expected) assert(false, () => `Expected entry ${expected}, found ${index}`);
     writer.u8(ENTRY_CODES[kind]);
     number(writer, term);
     writer.blob(data);
@@ -177,11 +177,11 @@ function readAppend(
   return { previous, commit, readSequence, sentAtMs, entries: readEntries(reader, previous) };
 }
 
-/** Reads what `writeEntries` wrote. The caller checks the reader. */
+/** Decodes entries written by `writeEntries`. The caller must check `reader.failed`. */
 export function readEntries(reader: ByteReader, previous: Position): Entry[] {
   const count = reader.varint();
   const entries: Entry[] = [];
-  // Before anything is made of the count: it is the sender's word, the bytes are there.
+  // The count is untrusted, so check it against the remaining bytes before using it.
   if (count * ENTRY_BYTES_MIN > reader.left) reader.fail();
   if (previous.index > Number.MAX_SAFE_INTEGER - count) reader.fail();
   for (let nth = 1; nth <= count && !reader.failed; nth++) {
@@ -216,7 +216,7 @@ function readAppendReply(
   };
 }
 
-/** What a follower says of itself with every answer. */
+/** The status flags that a follower includes in append and heartbeat replies. */
 type Condition = Pick<HeartbeatReply, 'recovering' | 'fit'>;
 
 function conditionOf({ recovering, fit }: Condition): number {
@@ -227,7 +227,7 @@ function readCondition(flags: number): Condition {
   return { recovering: (flags & RECOVERING) !== 0, fit: (flags & UNFIT) === 0 };
 }
 
-/** What a follower gives back to its leader. */
+/** The fields that a follower copies from the leader's message into its reply. */
 interface Echo {
   readonly readSequence: number;
   readonly sentAtMs: number;
@@ -254,10 +254,10 @@ function readPosition(reader: ByteReader): Position {
   return { index: reader.varint(), term: reader.varint() };
 }
 
-/** The writer takes anything; what it would garble is our own mistake. */
+/** Writes a varint, asserting that the value is valid, because `ByteWriter` does not check. */
 function number(writer: ByteWriter, value: number): void {
   if (!Number.isSafeInteger(value) || value < 0) {
-    assert(false, () => `${value} is not a number of a message`);
+    assert(false, () => `${value} is not a non-negative safe integer`);
   }
   writer.varint(value);
 }

@@ -2,27 +2,27 @@ import type { Writable } from 'node:stream';
 
 import { ByteWriter, NO_BYTES } from '../base/bytes.ts';
 
-/** Memory kept between flushes; more than this is given back. */
+/** A buffer that has grown beyond this size is released after a flush instead of reused. */
 const KEPT_BYTES_MAX = 2 * 1024 * 1024;
 const FIRST_BYTES = 64 * 1024;
-/** Of one write: what counts as waiting until the kernel took all of it. */
+/** Maximum size of one socket write, which counts as pending until it is completely sent. */
 const WRITE_BYTES_MAX = 1024 * 1024;
 
 /**
- * The bytes waiting for one socket. Between two flushes they gather in one buffer and leave in one
- * write. Node tries the system call inside `write`, so a flush hands the bytes to the kernel before
- * it returns unless the socket is backed up; while it is, what is new gathers for the next write.
+ * The send queue of one socket. Frames accumulate in one buffer and are written together by
+ * `flush`. Node attempts the system call synchronously, so the kernel has the bytes when `flush`
+ * returns, unless the socket is congested. In that case new frames accumulate for the next write.
  */
 export class Outbox {
   readonly #socket: Writable;
   readonly #bytesMax: number;
   #writer = new ByteWriter(FIRST_BYTES);
   #capacity = FIRST_BYTES;
-  /** What was begun to be written and is in the buffer before this one. */
+  /** The unwritten remainder of the previous buffer. */
   #rest: Uint8Array = NO_BYTES;
   #writes = 0;
   #written = 0;
-  /** The write that the kernel did not take at once; 0 when there is none. */
+  /** The number of the write that is waiting for the kernel, or 0 if none is. */
   #unfinished = 0;
 
   constructor(socket: Writable, bytesMax: number) {
@@ -30,14 +30,14 @@ export class Outbox {
     this.#bytesMax = bytesMax;
   }
 
-  /** Bytes not yet given to the kernel; those of the last write count until all of it is. */
+  /** Bytes not yet passed to the kernel. A partially completed write counts in full. */
   get pendingBytes(): number {
     return this.#writer.length + this.#rest.length + this.#socket.writableLength;
   }
 
   /**
-   * Where to write the next frame of at most `bytes`; null when the queue has no room for it.
-   * An empty queue has room for anything.
+   * Returns the writer for a frame of up to `bytes`, or null if the queue is too full. An empty
+   * queue accepts a frame of any size.
    */
   room(bytes: number): ByteWriter | null {
     const pending = this.pendingBytes;
@@ -46,7 +46,7 @@ export class Outbox {
     return this.#writer;
   }
 
-  /** Hands everything to the kernel, as far as it has room. */
+  /** Writes queued bytes to the socket until the kernel's buffer is full. */
   flush(): void {
     if (this.#unfinished > 0 || this.#socket.destroyed) return;
     while (this.#rest.length > 0 || this.#writer.length > 0) {
@@ -58,14 +58,14 @@ export class Outbox {
       this.#socket.write(slice, this.#onWritten);
       const taken = this.#socket.writableLength === 0;
       if (!taken) this.#unfinished = this.#writes;
-      // The socket, or the rest, holds on to this memory.
+      // Allocate a new buffer if the socket or `#rest` still references this one.
       if (fresh && (!taken || this.#rest.length > 0)) this.#renew(FIRST_BYTES);
       else if (fresh) this.#reuse();
       if (!taken) return;
     }
   }
 
-  // Callbacks of writes come in order, those of writes the kernel took at once a little late.
+  // Resumes flushing when the blocked write completes. Write callbacks arrive in order.
   readonly #onWritten = (): void => {
     this.#written++;
     if (this.#unfinished === 0 || this.#written < this.#unfinished) return;

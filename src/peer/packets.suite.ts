@@ -4,10 +4,10 @@ import type { Entry, Position } from '../raft/entry.ts';
 import type { Message } from '../raft/message.ts';
 import type { Packet } from './transport.ts';
 
-/** The ends every message of these has. */
+/** The sender and receiver of all test messages. */
 export const ENDS = { from: 'a', to: 'b' } as const;
 
-/** Plain objects, as decoding makes them. */
+/** Like `fc.record`, but always generates plain objects, as the decoder does. */
 export function record<T>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<T> {
   return fc.record<T, keyof T>(model, { noNullPrototype: true });
 }

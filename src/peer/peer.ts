@@ -7,22 +7,22 @@ import type { Identity } from './handshake.ts';
 import type { Outbox } from './outbox.ts';
 import type { Channel, Hello, Packet } from './transport.ts';
 
-/** Then somebody should look at the address this node advertises. */
+/** Ping intervals to wait for a peer to dial back before warning about our advertised address. */
 const ROUNDS_ALONE_MAX = 5;
 
-/** What a peer tells the transport. */
+/** The callbacks from a `Peer` to its transport. */
 export interface PeerEvents {
   onUp(peer: Peer, hello: Hello): void;
   onDown(peer: Peer, reason: string): void;
   onPacket(peer: Peer, packet: Packet): void;
-  /** No accepted socket of it is left. */
+  /** Called when no incoming socket from the peer remains. */
   onAlone(peer: Peer): void;
 }
 
 /**
- * One life of the connection to another node: the two sockets we dialled and the two it dialled,
- * all to the same process. It is up when all four are there, and over when the first of them ends:
- * then the others are closed as well, so that both sides start the next life from nothing.
+ * The connection to another node: two outgoing and two incoming sockets, all to the same process.
+ * It is up once all four are open. When one closes, the others are closed too, so that both sides
+ * reconnect from a clean state.
  */
 export class Peer implements ConnectionOwner {
   readonly id: NodeId;
@@ -33,9 +33,9 @@ export class Peer implements ConnectionOwner {
   #control: Connection | null = null;
   #bulk: Connection | null = null;
   #up = false;
-  /** Rounds of the watch in which only our own sockets were there. */
+  /** Consecutive ping intervals with outgoing sockets but no incoming ones. */
   #roundsAlone = 0;
-  /** What came while not all sockets were there; little, because reading is paused then. */
+  /** Packets received before all sockets were open. Reading is paused, so there are few. */
   #held: Packet[] = [];
 
   constructor(id: NodeId, self: NodeId, events: PeerEvents) {
@@ -44,12 +44,12 @@ export class Peer implements ConnectionOwner {
     this.#events = events;
   }
 
-  /** What it said of itself; null while it is not up. */
+  /** The peer's hello message; null while the connection is not up. */
   get hello(): Hello | null {
     return this.#up ? (this.#identity?.hello ?? null) : null;
   }
 
-  /** Where it says that it is; null while nothing of it is there. */
+  /** The peer's advertised address; null before a handshake. */
   get address(): Address | null {
     return this.#identity?.hello.peerAddress ?? null;
   }
@@ -67,7 +67,7 @@ export class Peer implements ConnectionOwner {
     return [this.#control, this.#bulk].filter((connection) => connection !== null);
   }
 
-  /** Where to put what goes to this peer; null while it is not up. */
+  /** Returns the send queue for `channel`, or null while the connection is not up. */
   outbox(channel: Channel): Outbox | null {
     return this.#up ? (this.#outgoing?.connection(channel)?.outbox ?? null) : null;
   }
@@ -80,7 +80,7 @@ export class Peer implements ConnectionOwner {
 
   attachIncoming(connection: Connection, identity: Identity): void {
     this.#meet(identity);
-    // The peer gave up the older one, and we have not noticed yet.
+    // A second socket on one channel means that the peer has abandoned the first.
     if (this.#incomingOf(connection.channel) !== null) this.end('it connected again', 'soon');
     this.#identity = identity;
     connection.owner = this;
@@ -89,7 +89,7 @@ export class Peer implements ConnectionOwner {
     this.#riseWhenComplete(identity);
   }
 
-  /** Ends this life: closes every socket, and dials again at that pace. */
+  /** Closes all sockets and reconnects with the given backoff. */
   end(reason: string, pace: Pace): void {
     const wasUp = this.#up;
     this.#up = false;
@@ -105,14 +105,14 @@ export class Peer implements ConnectionOwner {
     this.#events.onAlone(this);
   }
 
-  /** True once when it is reached for some rounds of the watch, and has not dialled us. */
+  /** Called each ping interval. Returns true once if the peer takes too long to dial back. */
   waitedLong(): boolean {
     const alone = this.#outgoing !== null && !this.hasIncoming;
     this.#roundsAlone = alone ? this.#roundsAlone + 1 : 0;
     return this.#roundsAlone === ROUNDS_ALONE_MAX;
   }
 
-  /** The link we sent by is gone; it restarts itself. */
+  /** Handles the loss of the outgoing link, which reconnects by itself. */
   onLinkLost(link: Link, reason: string): void {
     if (this.#outgoing !== link) return;
     this.#outgoing = null;
@@ -120,7 +120,7 @@ export class Peer implements ConnectionOwner {
   }
 
   onPreamble(): void {
-    // The handshake is over before a connection comes here.
+    // Nothing to do: a `Peer` receives connections only after their handshake.
   }
 
   onFrame(connection: Connection, frame: Frame): void {
@@ -130,7 +130,7 @@ export class Peer implements ConnectionOwner {
     } else if (this.#up) {
       this.#events.onPacket(this, packet);
     } else {
-      // It got our welcome before we got its own: the rest of its sockets is on the way.
+      // The peer finished its handshakes before we did. Hold the packet until all sockets are open.
       this.#held.push(packet);
       connection.pause();
     }
@@ -151,7 +151,7 @@ export class Peer implements ConnectionOwner {
 
   #meet(identity: Identity): void {
     if (this.#identity !== null && this.#identity.session !== identity.session) {
-      this.end('another process of it connected', 'soon');
+      this.end('another process connected with the same node id', 'soon');
     }
     this.#identity = identity;
   }
@@ -168,7 +168,7 @@ export class Peer implements ConnectionOwner {
     const held = this.#held;
     this.#held = [];
     for (const packet of held) {
-      // Whoever hears of it may end it.
+      // An event handler may have closed the connection.
       if (!this.#sameLife(identity)) return;
       this.#events.onPacket(this, packet);
     }

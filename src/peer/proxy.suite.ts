@@ -10,13 +10,13 @@ interface Ends {
   readonly target: Socket;
 }
 
-/** A wire that tests can cut, clog and damage, between diallers and one address. */
+/** A TCP proxy with which tests can reset, stall and corrupt connections. */
 export class Proxy {
   readonly #server: Server;
   readonly #ends = new Set<Ends>();
   readonly #target: Address;
   #address: Address = '';
-  /** Bytes that go through, as they go. */
+  /** Transforms each forwarded chunk. Replace it to corrupt data. */
   change: (chunk: Buffer) => Buffer = (chunk) => chunk;
 
   constructor(target: Address) {
@@ -43,7 +43,7 @@ export class Proxy {
     });
   }
 
-  /** Nothing goes through, and nobody is told. */
+  /** Stops forwarding data without closing the connections. */
   clog(): void {
     for (const { dialler, target } of this.#ends) {
       dialler.pause();
@@ -51,7 +51,7 @@ export class Proxy {
     }
   }
 
-  /** What waited goes through. */
+  /** Resumes forwarding, including the buffered data. */
   unclog(): void {
     for (const { dialler, target } of this.#ends) {
       dialler.resume();
@@ -97,7 +97,7 @@ export class Proxy {
   }
 }
 
-/** Nodes a and b, connected; what a dials goes through the proxy. */
+/** Starts and connects nodes a and b. Outgoing connections of node a go through the proxy. */
 export async function proxied(nodes: Stage): Promise<[Recorder, Recorder, Proxy]> {
   const [a, b] = [await nodes.start('a'), await nodes.start('b')];
   const proxy = new Proxy(b.address);

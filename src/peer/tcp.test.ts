@@ -63,7 +63,7 @@ test('start() says what to do when the port is in use', async () => {
   });
 });
 
-test('start() says what to do about an address that cannot be', async () => {
+test('start() gives advice for an invalid address', async () => {
   await using nodes = new Stage(arena());
   const a = await nodes.start('a');
   for (const [listen, advice] of [
@@ -84,7 +84,7 @@ for (const [who, bytes] of [
     encodeText(`QUORLITE${String.fromCharCode(PROTOCOL_VERSION)}\u{0}\u{9}${'x'.repeat(30)}`),
   ],
 ] as const) {
-  test(`${who} is told what the port is, and let go`, async () => {
+  test(`${who} gets an explanation and is disconnected`, async () => {
     await using nodes = new Stage(arena());
     const a = await nodes.start('a');
     const socket = dial(a.address);
@@ -95,11 +95,11 @@ for (const [who, bytes] of [
 }
 
 for (const [what, left, right, reason] of [
-  ['another', 'one', 'two', /not have the cluster secret.*it says: the cluster secret of the d/],
+  ['another', 'one', 'two', /not have the cluster secret.*it says: the two nodes have diff/],
   ['no', null, 'two', /refused: it has a cluster secret and this node has none/],
-  ['an unexpected', 'one', null, /refused: it has no cluster secret and this node asks for one/],
+  ['an unexpected', 'one', null, /refused: it has no cluster secret and this node requires one/],
 ] as const) {
-  test(`who has ${what} cluster secret is told so`, async () => {
+  test(`a node with ${what} cluster secret is told why it is rejected`, async () => {
     await using diallers = new Stage(arena({ secret: left }));
     await using acceptors = new Stage(arena({ secret: right }));
     const [a, b] = [await diallers.start('a'), await acceptors.start('b')];
@@ -110,7 +110,7 @@ for (const [what, left, right, reason] of [
   });
 }
 
-test('a listener that is no node, or of another version, is reported', async () => {
+test('a listener with another protocol or protocol version is reported', async () => {
   const later = encodePreamble({
     version: PROTOCOL_VERSION + 1,
     channel: 'bulk',
@@ -118,7 +118,7 @@ test('a listener that is no node, or of another version, is reported', async () 
     nonce: new Uint8Array(16),
   });
   for (const [bytes, reason] of [
-    [encodeText('SSH-2.0-OpenSSH_9.2\r\n'), /something that is not a quorlite node answers there/],
+    [encodeText('SSH-2.0-OpenSSH_9.2\r\n'), /is not a quorlite node/],
     [later, /it speaks peer protocol 3 and this node 2/],
   ] as const) {
     await using server = createServer((socket) => {
@@ -136,7 +136,7 @@ test('a listener that is no node, or of another version, is reported', async () 
   }
 });
 
-test('two processes of one data directory do not talk', async () => {
+test('two processes with the same data directory reject each other', async () => {
   await using nodes = new Stage(arena());
   const [a, copy] = [await nodes.start('a'), await nodes.start('a')];
   a.transport.connect([{ id: null, address: copy.address }]);
@@ -160,7 +160,7 @@ test('the same id with another data directory is subject to admit()', async () =
   await b.until(() => b.log.includes('-a'), 'the end');
 });
 
-test('who dialled us and then refuses us cannot make this node give up', async () => {
+test('a refusal from a peer that was only dialled back is not reported', async () => {
   await using nodes = new Stage(arena());
   const [a, b] = [await nodes.start('a'), await nodes.start('b')];
   let asked = 0;
@@ -180,7 +180,7 @@ test('who dialled us and then refuses us cannot make this node give up', async (
   assert.deepEqual(b.log, []);
 });
 
-test('a node that nobody can dial is told of its address', async () => {
+test('a node warns when peers cannot reach its advertised address', async () => {
   const warnings: unknown[] = [];
   const logger = { ...silentLogger, warn: (...line: unknown[]) => void warnings.push(line) };
   const limits = { pingIntervalMs: 5 };
@@ -242,14 +242,14 @@ test('flush() gives the bytes to the kernel before it returns', async () => {
   await worker.terminate();
 });
 
-test('send() refuses a packet over the limit of a frame', async () => {
+test('send() rejects a packet that exceeds the frame size limit', async () => {
   await using nodes = limited({ frameBytesMax: 1000 });
   const [a] = await nodes.pair();
   assert.equal(a.transport.send('b', numbered(1, 0, 1000)), false);
   assert.equal(a.transport.send('b', numbered(1, 0, 900)), true);
 });
 
-test('a connection with nothing to say stays', async () => {
+test('an idle connection stays open', async () => {
   await using nodes = limited({ pingIntervalMs: 10, silenceMsMax: 60 });
   const [a, b] = await nodes.pair();
   const start = performance.now();
@@ -288,7 +288,7 @@ test('connections that are cut at random come back, and packets flow again', asy
     for (let cuts = below(random, 3); cuts >= 0; cuts--) proxy.cut(below(random, 2));
     await down;
     if (below(random, 2) === 0) proxy.cut(0);
-    // Each looks at its own events, and the second may be cut while the first is waited for.
+    // Recheck both nodes, because one may disconnect while the test waits for the other.
     while (!a.isConnectedTo('b') || !b.isConnectedTo('a')) {
       await a.until(() => a.isConnectedTo('b'), `connection ${round}`);
       await b.until(() => b.isConnectedTo('a'), `connection ${round}`);
@@ -306,7 +306,7 @@ test('connections that are cut at random come back, and packets flow again', asy
   await b.until(() => b.packets.length > 0, 'a packet');
 });
 
-test('a node that comes back is dialled when it dials, however long the wait is', async () => {
+test('an incoming connection from a restarted node skips the reconnect backoff', async () => {
   await using nodes = limited({ backoffMsMin: 60_000, backoffMsMax: 60_000 });
   const [a, b] = await nodes.pair();
   const down = a.until(() => a.log.includes('-b'), 'the end');
@@ -317,7 +317,7 @@ test('a node that comes back is dialled when it dials, however long the wait is'
   await a.until(() => a.isConnectedTo('b'), 'the new life');
 });
 
-test('kill -9 of a process is told at once', async () => {
+test('kill -9 of a peer is reported immediately', async () => {
   await using nodes = new Stage(arena());
   const a = await nodes.start('a');
   const child = spawnNode(a.address);
@@ -326,15 +326,15 @@ test('kill -9 of a process is told at once', async () => {
   const before = performance.now();
   child.kill('SIGKILL');
   await a.until(() => a.log.includes('-b'), 'its end');
-  // Silence would be noticed after five seconds; a busy machine may take one of them.
+  // This must be well below the 5 s idle timeout, with a margin for a busy machine.
   assert.ok(performance.now() - before < 2500);
 });
 
-test('R18: heartbeats overtake the appends that wait while 128 MB of them flow', async () => {
+test('R18: heartbeats overtake queued appends during a 128 MB transfer', async () => {
   await using nodes = new Stage(arena());
   const [a, b] = await nodes.pair();
   const total = 128;
-  // Most of it waits in the sender's queue all the time.
+  // Most of this window is always waiting in the sender's queue.
   const window = 56;
   const overtakers: number[] = [];
   let [sent, received] = [0, 0];
@@ -360,7 +360,7 @@ test('R18: heartbeats overtake the appends that wait while 128 MB of them flow',
   feed();
   await b.until(() => received === total, 'all appends');
   assert.ok(overtakers.length >= total / 2, `${overtakers.length} heartbeats`);
-  // Behind the queue they would wait for some fifty appends.
+  // If heartbeats shared that queue, each would wait for about fifty appends.
   assert.ok(Math.max(...overtakers) <= 16, `${Math.max(...overtakers)} appends came first`);
 });
 

@@ -20,23 +20,23 @@ import { Peer, type PeerEvents } from './peer.ts';
 import type { Hello, Packet, Transport, TransportEvents } from './transport.ts';
 import type { Tunnel } from './tunnel.ts';
 
-/** How a `TcpTransport` is made. */
+/** Options of `TcpTransport`. */
 export interface TcpOptions {
   /**
-   * Where to listen; `hello.peerAddress` is where others reach it. Port 0: any free one. Null:
-   * nowhere, for a node that is alone.
+   * The address to listen on, which may differ from the advertised `hello.peerAddress`. Port 0
+   * picks a free port. Null disables listening, for a standalone node.
    */
   readonly listen: Address | null;
   readonly hello: Hello;
-  /** Every node of the cluster has the same, or none has one. */
+  /** The cluster secret. It must be the same on all nodes, or null on all. */
   readonly secret: string | null;
-  /** Every node of the cluster uses it, or none; null: connections are not encrypted. */
+  /** Null disables encryption. Either all nodes of a cluster use TLS, or none does. */
   readonly tls: PeerTls | null;
   readonly clock: Clock;
-  /** For the jitter of waits; nonces come from the system. */
+  /** Used for reconnect jitter only. Nonces come from node:crypto. */
   readonly random: Random;
   readonly logger: Logger;
-  /** Instead of `DEFAULT_LIMITS`, each. */
+  /** Overrides individual values of `DEFAULT_LIMITS`. */
   readonly limits?: Partial<PeerLimits>;
   /** Lets an HTTP/2 server share the address. */
   readonly onHttp2?: OnHttp2;
@@ -44,13 +44,13 @@ export interface TcpOptions {
   readonly tunnel?: Tunnel;
 }
 
-/** What happened inside a call to the transport and is told after it. */
+/** An event whose delivery is deferred until the current call into the transport has returned. */
 type News = (events: TransportEvents) => void;
 
 /**
- * Nodes over TCP. Each dials every other with two sockets, control and bulk, and sends only on
- * those it dialled; so the two directions cannot hold each other up. Who dialled us and was
- * admitted is dialled back while it stays connected: that is how a node joins. See docs/wire.md.
+ * The TCP transport between nodes. Each node opens a control and a bulk socket to every other node
+ * and sends packets only on those, so the two directions cannot block each other. An admitted node
+ * that dials us is dialled back, which lets new nodes join. See docs/wire.md.
  */
 export class TcpTransport implements Transport {
   readonly #options: TcpOptions;
@@ -90,7 +90,7 @@ export class TcpTransport implements Transport {
     );
   }
 
-  /** The address that is bound: the port is known when `listen` asked for any. Empty: none is. */
+  /** The bound address, with the actual port. Empty if the transport does not listen. */
   get address(): Address {
     assert(this.#address !== null, () => 'The transport has no address before it started');
     return this.#address;
@@ -128,7 +128,7 @@ export class TcpTransport implements Transport {
     if (outbox === null) return false;
     const bytes = payloadBytesMax(packet);
     if (bytes > this.#context.limits.frameBytesMax) {
-      this.#context.logger.error?.('packet is over the limit of a frame', { to, bytes });
+      this.#context.logger.error?.('packet exceeds the frame size limit', { to, bytes });
       return false;
     }
     const writer = outbox.room(bytes + FRAME_HEADER_BYTES);
@@ -136,7 +136,7 @@ export class TcpTransport implements Transport {
     encodePacket(writer, packet);
     this.#unflushed.add(outbox);
     if (!this.#flushSoon) {
-      // For who sends outside the driver's turn and does not flush.
+      // Schedule a flush in case the caller does not call `flush` itself.
       this.#flushSoon = true;
       this.#context.clock.defer(this.#onFlushSoon);
     }
@@ -172,11 +172,11 @@ export class TcpTransport implements Transport {
     this.#events = null;
     this.#watch?.cancel();
     for (const link of this.#links.values()) link.stop();
-    for (const peer of this.#peers.values()) peer.end('this node stops', 'slow');
+    for (const peer of this.#peers.values()) peer.end('this node is shutting down', 'slow');
     if (started) await this.#acceptor.close();
   }
 
-  /** Asked after a wait, during which it can have become true. */
+  /** Whether the transport is closed. A method, because the state can change during an `await`. */
   #isClosed(): boolean {
     return this.#state === 'closed';
   }
@@ -199,13 +199,13 @@ export class TcpTransport implements Transport {
     link.start();
   }
 
-  /** Who has dialled us and says that it is there: newer than what others know. */
+  /** Returns the id of the peer that dialled us and advertises `address`, or null. */
   #whoIsAt(address: Address): NodeId | null {
     const peers = [...this.#peers.values()];
     return peers.find((peer) => peer.hasIncoming && peer.address === address)?.id ?? null;
   }
 
-  /** The node behind `link` is not wanted any more, and its own connections neither. */
+  /** Removes a link that is no longer needed and closes that peer's incoming connections too. */
   #forget(link: Link): void {
     const { id } = link;
     this.#links.delete(link.target.address);
@@ -231,7 +231,7 @@ export class TcpTransport implements Transport {
     const link = this.#links.get(peerAddress);
     if (link === undefined) this.#addLink(peerAddress, id, true);
     else {
-      // Another node was there before, if they have moved.
+      // Update the expected id, because the address may have belonged to another node before.
       link.target = { ...link.target, id };
       link.hurry();
     }
@@ -250,7 +250,7 @@ export class TcpTransport implements Transport {
     },
     onRefused: ({ target: { address, temporary } }, reason) => {
       this.#context.logger.debug?.('refused by a peer', { address, reason, temporary });
-      // A node may give up when it is refused; not by one that it never asked for.
+      // A refusal can make this node stop, so report it only for addresses passed to `connect`.
       if (!temporary) this.#tell((events) => events.onRefused(address, reason));
     },
   };
@@ -301,12 +301,12 @@ export class TcpTransport implements Transport {
     });
   }
 
-  /** Says something on every socket, and ends those that hear nothing. */
+  /** Pings every socket and disconnects peers that have sent nothing for too long. */
   #onWatch(): void {
     if (this.#state !== 'started') return;
     const { clock, limits } = this.#context;
     const nowMs = clock.now();
-    // After a stall of the loop, what the peers sent meanwhile has not been read yet.
+    // After an event loop stall, data from healthy peers may still be unread, so skip timeouts.
     const stalled = nowMs - this.#watchedAtMs > 2 * limits.pingIntervalMs;
     this.#watchedAtMs = nowMs;
     for (const peer of this.#peers.values()) {

@@ -33,7 +33,7 @@ const ca = folder.write('ca.crt', authority.cert);
 const LOCAL = { commonName: 'node', names: ['127.0.0.1'] };
 let made = 0;
 
-/** Mutual TLS with a certificate that says `says`. */
+/** Returns mutual TLS settings with a certificate built from the options in `says`. */
 function settings(
   says: Partial<CertificateOptions> = {},
   { by = authority, ...rest }: Partial<PeerTlsSettings> & { readonly by?: Authority } = {},
@@ -42,7 +42,7 @@ function settings(
   return completeTls({ ...folder.pair(`n${made++}`, issued), ca, verifyClient: true, ...rest });
 }
 
-/** Nodes by their id; `lines` has what they log. */
+/** Creates an arena with TLS settings chosen by node id. Log output is appended to `lines`. */
 function arena(tls: (id: string) => PeerTlsSettings | null, lines: string[] = []): Arena {
   return {
     make: (id, address) => {
@@ -93,46 +93,46 @@ async function until(condition: () => boolean, what: string): Promise<void> {
   }
 }
 
-test('a node with a certificate for another name is not trusted, and both are logged', async () => {
+test('a certificate for the wrong name is rejected, and both names are logged', async () => {
   await failsToConnect(
     { a: good, b: settings({ names: ['db2.example', '10.0.0.2'] }) },
-    /^warn Cannot trust .*its certificate is for db2.example, 10.0.0.2, expected 127.0.0.1/,
+    /^warn Cannot verify .*its certificate is for db2.example, 10.0.0.2, expected 127.0.0.1/,
   );
 });
 
-test('a node with a certificate of another authority is not let in, and is told why', async () => {
+test('a node with a certificate from an untrusted authority is told why it is rejected', async () => {
   const by = new Authority('stranger');
   await failsToConnect(
     { a: settings({}, { by }), b: good },
-    /^warn Turned away .*not accepted here, CN=stranger/,
+    /^warn Rejected .*not accepted here, CN=stranger/,
     /^debug refused by a peer .*TLS: its certificate comes from an authority that is not accepted/,
   );
-  await failsToConnect({ a: good, b: settings({}, { by }) }, /^warn Cannot trust .*CN=stranger/);
+  await failsToConnect({ a: good, b: settings({}, { by }) }, /^warn Cannot verify .*CN=stranger/);
 });
 
-test('certificates that are expired or not valid yet are called that', async () => {
+test('expired and not yet valid certificates are reported as such', async () => {
   const expired = settings({ from: daysFromNow(-3), to: daysFromNow(-2) });
   const early = settings({ from: daysFromNow(2), to: daysFromNow(3) });
-  await failsToConnect({ a: expired, b: good }, /^warn Turned away .*its certificate expired on /);
-  await failsToConnect({ a: good, b: expired }, /^warn Cannot trust .*its certificate expired on /);
-  await failsToConnect({ a: good, b: early }, /^warn Cannot trust .*is not valid before /);
+  await failsToConnect({ a: expired, b: good }, /^warn Rejected .*its certificate expired on /);
+  await failsToConnect(
+    { a: good, b: expired },
+    /^warn Cannot verify .*its certificate expired on /,
+  );
+  await failsToConnect({ a: good, b: early }, /^warn Cannot verify .*is not valid before /);
 });
 
 test('the common name is checked on both sides', async () => {
   const strict = settings({}, { verifyCommonName: 'node' });
   const other = settings({ commonName: 'guest' });
   const problem = /the common name of its certificate is guest, expected node/;
-  await failsToConnect(
-    { a: other, b: strict },
-    new RegExp(`^warn Turned away .*${problem.source}`),
-  );
+  await failsToConnect({ a: other, b: strict }, new RegExp(`^warn Rejected .*${problem.source}`));
   await failsToConnect(
     { a: strict, b: other },
-    new RegExp(`^warn Cannot trust .*${problem.source}`),
+    new RegExp(`^warn Cannot verify .*${problem.source}`),
   );
 });
 
-test('a name that is given counts instead of the host', async () => {
+test('verifyName is checked instead of the host name', async () => {
   const shared = settings({ names: ['cluster.example'] }, { verifyName: 'cluster.example' });
   await using nodes = new Stage(arena(() => shared));
   const [a, b] = await nodes.pair();
@@ -140,24 +140,20 @@ test('a name that is given counts instead of the host', async () => {
   await b.until(() => b.packets.length === 1, 'a packet');
 });
 
-test('without verification any certificate will do, except where nodes need one', async () => {
+test('noVerify accepts any certificate, but the other node may still verify', async () => {
   const by = new Authority('stranger');
   const loose = settings({ names: [] }, { by, noVerify: true, verifyClient: false });
   await using nodes = new Stage(arena(() => loose));
   await nodes.pair();
-  await failsToConnect({ a: loose, b: good }, /^warn Turned away .*CN=stranger/);
+  await failsToConnect({ a: loose, b: good }, /^warn Rejected .*CN=stranger/);
 });
 
-test('a node with TLS and one without say so', async () => {
+test('a connection between a TLS node and a plaintext node reports the mismatch', async () => {
   await failsToConnect({ a: good, b: null }, /the other side does not use TLS, and this node does/);
-  await failsToConnect(
-    { a: null, b: good },
-    /or one that uses TLS/,
-    /^warn Turned away .*not use TLS/,
-  );
+  await failsToConnect({ a: null, b: good }, /or it uses TLS/, /^warn Rejected .*not use TLS/);
 });
 
-test('who speaks something else to a port with TLS gets the line of text', async () => {
+test('a plaintext client on a TLS port receives an explanation', async () => {
   await using nodes = new Stage(arena(() => good));
   const { address } = await nodes.start('a');
   const socket = connect(must(parseAddress(address), () => address));

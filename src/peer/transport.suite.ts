@@ -15,7 +15,7 @@ import {
 } from './transport.ts';
 import type { TransportFactory } from './transports.ts';
 
-/** The machine's clock. */
+/** A `Clock` that uses real time. */
 export const realClock: Clock = {
   now: () => performance.now(),
   calendar: () => Date.now(),
@@ -31,10 +31,10 @@ export const realClock: Clock = {
   },
 };
 
-/** How long a test waits for what must come soon; only ever reached by a failure. */
+/** Timeout for expected events. Only a failing test reaches it. */
 const PATIENCE_MS = 8000;
 
-/** What a test node says of itself. */
+/** Builds the hello message of a test node. */
 export function helloOf(id: NodeId, peerAddress: Address = '127.0.0.1:0'): Hello {
   return {
     id,
@@ -51,20 +51,20 @@ export function helloOf(id: NodeId, peerAddress: Address = '127.0.0.1:0'): Hello
   };
 }
 
-/** A note of `bytes` bytes whose first four are a number. */
+/** Builds a `note` packet of `bytes` bytes, with `value` in the first four. */
 export function numbered(topic: number, value: number, bytes = 4): Packet {
   const body = new Uint8Array(bytes);
   new DataView(body.buffer).setUint32(0, value);
   return { kind: 'note', group: 7, topic, body };
 }
 
-/** The number of such a note. */
+/** Returns the value in a packet built by `numbered`. */
 export function numberOf(packet: Packet): number {
   assert.ok(packet.kind === 'note');
   return new DataView(packet.body.buffer, packet.body.byteOffset).getUint32(0);
 }
 
-/** A node that writes down what its transport tells it. */
+/** A test node that records the events of its transport. */
 export class Recorder implements TransportEvents {
   readonly transport: Transport;
   readonly id: NodeId;
@@ -74,7 +74,7 @@ export class Recorder implements TransportEvents {
   admitting: (peer: Hello) => string | null = () => null;
   whenPacket: (from: NodeId, packet: Packet) => void = () => {};
   whenConnected: (peer: Hello) => void = () => {};
-  /** Set while a test calls the transport: nothing may be told then. */
+  /** True during a call into the transport, when it must not emit events. */
   inside = false;
   readonly #watchers = new Set<() => void>();
 
@@ -113,7 +113,7 @@ export class Recorder implements TransportEvents {
     return this.transport.connected().some((hello) => hello.id === id);
   }
 
-  /** Resolves when `condition` holds, which is looked at after every event. */
+  /** Resolves when `condition` is true. It is checked after every event. */
   until(condition: () => boolean, what: string): Promise<void> {
     if (condition()) return Promise.resolve();
     return new Promise((resolve, reject) => {
@@ -131,7 +131,7 @@ export class Recorder implements TransportEvents {
     });
   }
 
-  /** Calls the transport, during which no event may come. */
+  /** Runs `call` and asserts that the transport emits no event during it. */
   quietly(call: () => void): void {
     this.inside = true;
     call();
@@ -144,11 +144,11 @@ export class Recorder implements TransportEvents {
   }
 }
 
-/** Where transports of one kind live together for a test. */
+/** A test network that creates transports which can connect to each other. */
 export interface Arena {
-  /** A transport that was not started, for that address or a new one. */
+  /** Creates an unstarted transport at `address`, or at a new address if that is null. */
   make(id: NodeId, address: Address | null): Transport;
-  /** Where others reach a started transport. */
+  /** Returns the address of a started transport. */
   addressOf(transport: Transport): Address;
 }
 
@@ -176,7 +176,7 @@ export function loopbackArena(make: TransportFactory, options: Partial<TcpOption
   };
 }
 
-/** Starts nodes in an arena, and closes those that are left. */
+/** Starts test nodes in an arena and closes them when it is disposed. */
 export class Stage {
   readonly #arena: Arena;
   readonly #nodes: Recorder[] = [];
@@ -245,7 +245,7 @@ function testSending(stage: () => Stage): void {
     assert.deepEqual(b.packets, [{ from: 'a', packet: numbered(1, 1) }]);
   });
 
-  test('a raft message arrives with its ends, which are not in its bytes', async () => {
+  test('a Raft message gets its sender and receiver from the connection', async () => {
     await using nodes = stage();
     const [a, b] = await nodes.pair();
     const data = Uint8Array.of(1, 2, 3);
@@ -327,11 +327,11 @@ function testConnecting(stage: () => Stage): void {
     const [a, b] = [await nodes.start('a'), await nodes.start('b')];
     a.transport.connect([{ id: 'c', address: b.address }]);
     await a.until(() => a.log.length > 0, 'the refusal');
-    assert.match(a.log.join(), /refused: c was expected there and b answers/);
+    assert.match(a.log.join(), /refused: expected node c at this address, found b/);
     assert.deepEqual(b.log, []);
   });
 
-  test('who dials without knowing an id is dialled back', async () => {
+  test('a node that dials without an expected id is dialled back', async () => {
     await using nodes = stage();
     const [a, b] = [await nodes.start('a'), await nodes.start('b')];
     a.transport.connect([{ id: null, address: b.address }]);
@@ -340,7 +340,7 @@ function testConnecting(stage: () => Stage): void {
     await a.until(() => a.packets.length === 1, 'a packet');
   });
 
-  test('a node that dials itself is not told', async () => {
+  test('a node that dials itself gets no event', async () => {
     await using nodes = stage();
     const [a, b] = [await nodes.start('a'), await nodes.start('b')];
     a.transport.connect([
@@ -351,7 +351,7 @@ function testConnecting(stage: () => Stage): void {
     assert.deepEqual(a.log, ['+b']);
   });
 
-  test('another life of a peer is connected to again', async () => {
+  test('a restarted peer is reconnected', async () => {
     await using nodes = stage();
     const [a, b] = await nodes.pair();
     await b.transport.close();
@@ -363,7 +363,7 @@ function testConnecting(stage: () => Stage): void {
     await again.until(() => again.packets.length === 1, 'a packet');
   });
 
-  test('three nodes are all connected, and two stay so when one goes', async () => {
+  test('three nodes connect to each other, and two stay connected when one stops', async () => {
     await using nodes = stage();
     const [a, b, c] = [await nodes.start('a'), await nodes.start('b'), await nodes.start('c')];
     join(a, b, c);
@@ -392,7 +392,7 @@ function testEnding(stage: () => Stage): void {
     assert.equal(b.transport.send('a', numbered(1, 1)), false);
   });
 
-  test('onDisconnected() comes with the end, once', async () => {
+  test('onDisconnected() is called once when the connection ends', async () => {
     await using nodes = stage();
     const [a, b] = await nodes.pair();
     const before = performance.now();
@@ -403,7 +403,7 @@ function testEnding(stage: () => Stage): void {
     assert.deepEqual(b.log, ['+a']);
   });
 
-  test('disconnect() ends a connection now and tells both sides later', async () => {
+  test('disconnect() closes at once and notifies both sides asynchronously', async () => {
     await using nodes = stage();
     const [a, b] = await nodes.pair();
     b.transport.send('a', numbered(1, 9));
@@ -416,7 +416,7 @@ function testEnding(stage: () => Stage): void {
     await a.until(() => a.log.length === 3, 'the next connection');
   });
 
-  test('connect() without a peer ends its connection', async () => {
+  test('connect() disconnects a peer that is no longer listed', async () => {
     await using nodes = stage();
     const [a, b] = await nodes.pair();
     b.admitting = () => 'removed';
@@ -428,7 +428,7 @@ function testEnding(stage: () => Stage): void {
     assert.deepEqual([...a.transport.connected(), ...b.transport.connected()], []);
   });
 
-  test('close() ends everything: nothing is told, sent or connected after it', async () => {
+  test('after close() there are no events, packets or connections', async () => {
     await using nodes = stage();
     const [a, b] = await nodes.pair();
     for (let i = 0; i < 50; i++) b.transport.send('a', numbered(1, i));

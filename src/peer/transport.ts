@@ -3,29 +3,29 @@ import type { Member } from '../raft/config.ts';
 import type { Message } from '../raft/message.ts';
 
 /**
- * The two ways between two nodes; order holds within each. Votes, heartbeats and small packets go
- * the control way, so that they never queue behind data.
+ * The two channels between nodes. Each preserves packet order. Votes, heartbeats and small packets
+ * use the control channel, so that they never queue behind bulk data.
  */
 export type Channel = 'control' | 'bulk';
 
 /**
- * Notes and calls of these topics go the bulk way whatever their size, and so keep their order;
- * of smaller topics, only bodies over 16 KiB do. A topic is 16 bits.
+ * Topics (16-bit numbers) at or above this value always use the bulk channel, so their packets stay
+ * in order. Lower topics use it only for bodies over 16 KiB.
  */
 export const BULK_TOPICS_FROM = 0x8000;
 
-/** What travels between two nodes. Bytes must not change once a packet was sent or received. */
+/** A message between two nodes. Its bytes must not be modified after it is sent or received. */
 export type Packet =
-  /** A message of a group's core. May be lost. */
+  /** A Raft message for one group. It may be lost. */
   | { readonly kind: 'raft'; readonly group: GroupId; readonly message: Message }
-  /** One way, for the replica of a group or the host; may be lost. `topic` says what it is. */
+  /** A one-way message to a group's replica or to the node, typed by `topic`. It may be lost. */
   | {
       readonly kind: 'note';
       readonly group: GroupId;
       readonly topic: number;
       readonly body: Uint8Array;
     }
-  /** A question that wants one answer; at most once, may be lost. */
+  /** A request that expects one response. It is delivered at most once. */
   | {
       readonly kind: 'call';
       readonly callId: number;
@@ -33,7 +33,7 @@ export type Packet =
       readonly topic: number;
       readonly body: Uint8Array;
     }
-  /** The answer to a call; `error` is null or a text with a code before the first colon. */
+  /** The response to a call. `error` is null or has the form `code: text`. */
   | {
       readonly kind: 'answer';
       readonly callId: number;
@@ -41,60 +41,59 @@ export type Packet =
       readonly body: Uint8Array;
     };
 
-/** What a node says of itself when a connection opens. */
+/** The description of itself that a node sends when a connection opens. */
 export interface Hello extends Member {
   /** Null until the node belongs to a cluster. */
   readonly cluster: ClusterId | null;
-  /** Version of the product, for people. */
+  /** The node's quorlite version; informational only. */
   readonly version: string;
-  /** The newest format of log entries it understands. */
+  /** The newest log entry format that the node supports. */
   readonly entryFormat: number;
-  /** The founders of the cluster it wants to found with others; empty when it does not. */
+  /** Identifies the initial members of the cluster that the node is bootstrapping, or is empty. */
   readonly founders: string;
-  /** Groups in which it may have lost entries it acknowledged (protocol: recovering mode). */
+  /** Groups in which the node may have lost acknowledged entries (recovering mode). */
   readonly recovering: readonly GroupId[];
 }
 
-/** What the transport tells its user. Never called from inside a call to the transport. */
+/** The transport's event callbacks. They are never called from within a transport method. */
 export interface TransportEvents {
   onPacket(from: NodeId, packet: Packet): void;
-  /** Packets can flow both ways, none came before; again after every reconnection. */
+  /** Called on every connect or reconnect, before any packet of that connection is delivered. */
   onConnected(peer: Hello): void;
-  /** The connection to the peer's process ended: it died, or the network cut it. Once each. */
+  /** Called once when a connection ends, for example after a peer crash or a network failure. */
   onDisconnected(peer: NodeId): void;
   /**
-   * A peer said hello, or answered ours: return null to go on, or the reason to refuse it, which it
-   * is told. Asked for every socket, so up to four times a connection.
+   * Decides whether to accept a peer during the handshake. Return null to accept it, or the reason
+   * for rejecting it. Called for each socket, so up to four times per connection.
    */
   admit(peer: Hello): string | null;
   /**
-   * A peer at an address given to `connect` refused us, with its reason (another cluster, a
-   * re-created data directory, …), or this node cannot accept who answers there. Again at every
-   * try, seconds apart. With a cluster secret, a reason without proof of it is marked as such.
+   * Called when a peer at an address passed to `connect` rejects this node (wrong cluster,
+   * recreated data directory, …), or this node rejects that peer. Called again on every retry. With
+   * a cluster secret, an unauthenticated reason is marked as such.
    */
   onRefused(address: Address, reason: string): void;
 }
 
-/** Bytes between nodes: real sockets, or a twin in memory or in the simulator. */
+/** Carries packets between nodes, over real sockets, in memory, or in the simulator. */
 export interface Transport {
   /** Starts to listen; resolves when the address is bound. */
   start(events: TransportEvents): Promise<void>;
   /**
-   * Keep connections to exactly these, and to nodes that dialled us and were admitted, as long as
-   * they stay connected; ids are learned from the hello when unknown (null).
+   * Sets the peers to stay connected to. Admitted nodes that dialled us also stay connected. A null
+   * id is learned from the handshake.
    */
   connect(peers: readonly { readonly id: NodeId | null; readonly address: Address }[]): void;
   /**
-   * Queues a packet; it leaves at `flush`, at the latest at the end of the turn. Drops it when the
-   * peer is not connected or its queue is full (messages may be lost). Returns whether it was
-   * queued.
+   * Queues a packet to be sent by `flush` or at the end of the event loop turn. Drops it and
+   * returns false if the peer is not connected or its queue is full.
    */
   send(to: NodeId, packet: Packet): boolean;
-  /** Hands everything queued to the network now, before the disk is waited for. */
+  /** Sends all queued packets now. Call it before blocking on the disk. */
   flush(): void;
-  /** What this node says of itself from the next connection on. */
+  /** Sets the hello message that this node sends on future connections. */
   setHello(hello: Hello): void;
-  /** Ids of the peers packets can flow to. */
+  /** Returns the hello messages of the connected peers. */
   connected(): readonly Hello[];
   /** Ends one connection, after a protocol error. */
   disconnect(peer: NodeId, reason: string): void;

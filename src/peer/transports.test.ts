@@ -62,13 +62,13 @@ for (const name of TRANSPORT_NAMES) {
     });
   }
 
-  test(`${name}: who says nothing is let go after the handshake timeout`, async () => {
+  test(`${name}: an idle client is disconnected after the handshake timeout`, async () => {
     await using nodes = limited({ handshakeTimeoutMs: 30 });
     const a = await nodes.start('a');
     await closed(dial(a.address));
   });
 
-  test(`${name}: of more strangers than handshakesMax, the first ones are let go`, async () => {
+  test(`${name}: the oldest handshakes are closed when handshakesMax is exceeded`, async () => {
     await using nodes = limited({ handshakesMax: 4, handshakeTimeoutMs: 60_000 });
     const a = await nodes.start('a');
     const strangers: Socket[] = [];
@@ -80,14 +80,14 @@ for (const name of TRANSPORT_NAMES) {
     const [first, ...others] = strangers;
     assert.ok(first !== undefined);
     await closed(first);
-    // They do not keep a node out.
+    // The idle sockets do not prevent a real node from connecting.
     const b = await nodes.start('b');
     b.transport.connect([{ id: 'a', address: a.address }]);
     await b.until(() => b.isConnectedTo('a'), 'a connection');
     for (const socket of others) socket.destroy();
   });
 
-  test(`${name}: send() drops the newest only in the channel whose queue is full`, async () => {
+  test(`${name}: send() drops new packets only on the channel that is full`, async () => {
     await using nodes = limited({ bulkBytesMax: 2 ** 20 });
     const [a, b, proxy] = await proxied(nodes);
     await using _ = proxy;
@@ -118,7 +118,7 @@ for (const name of TRANSPORT_NAMES) {
   });
 }
 
-test('websocket: plain requests, web pages and long messages are turned away', async () => {
+test('websocket: plain requests, browsers and oversized messages are rejected', async () => {
   await using nodes = stage('websocket', PATIENT);
   const url = `http://${(await nodes.start('a')).address}/quorlite/peer/v1`;
   assert.equal((await fetch(url)).status, 426);
@@ -178,7 +178,7 @@ function tlsBy(issuer: Authority, file: string): PeerTls {
   return new PeerTls(completeTls({ ...files, ca, verifyClient: true }), silentLogger);
 }
 
-/** What a node of `from` is told first when it dials one of `to`. */
+/** Returns the first refusal reason when a node of `from` dials a node of `to`. */
 async function refusal(from: Stage, to: Stage): Promise<string> {
   await using diallers = from;
   await using acceptors = to;

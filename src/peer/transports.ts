@@ -9,7 +9,7 @@ export const TRANSPORT_NAMES = ['tcp', 'websocket', 'grpc'] as const;
 /** One of `TRANSPORT_NAMES`. */
 export type TransportName = (typeof TRANSPORT_NAMES)[number];
 
-/** Makes a node's transport. `address`: where it listens, if that is known only after `start`. */
+/** Creates a node's transport. Its optional `address` is the bound address after `start`. */
 export type TransportFactory = (options: TcpOptions) => Transport & { readonly address?: Address };
 
 /**

@@ -3,10 +3,10 @@ import { Duplex } from 'node:stream';
 
 import type { Address } from '../base/ids.ts';
 
-/** The most bytes in one message of a tunnel. It bounds what an unknown sender makes us buffer. */
+/** Maximum size of a tunnel message. It limits buffering for unauthenticated senders. */
 export const CHUNK_BYTES_MAX: number = 64 * 1024;
 
-/** What an operator does when two nodes do not understand each other. */
+/** Advice for the operator when two nodes use incompatible transports. */
 export const SAME_TRANSPORT = 'give all nodes the same --peer-transport, and TLS to all or none';
 
 /**
@@ -15,7 +15,7 @@ export const SAME_TRANSPORT = 'give all nodes the same --peer-transport, and TLS
  * bytes can flow, and `stream.destroy` on failure. They release everything when the socket closes.
  */
 export interface Tunnel {
-  /** For ALPN. */
+  /** The protocol names to negotiate with TLS ALPN. */
   readonly protocols: readonly string[];
   dial(socket: Socket, stream: TunnelStream, address: Address): void;
   accept(socket: Socket, stream: TunnelStream): void;
@@ -54,7 +54,7 @@ export class TunnelStream extends Duplex {
     // Writes wait for `attach`.
     this.cork();
     socket.on('error', (error) => this.destroy(error));
-    // The tunnel may know a better reason, and reports it first.
+    // Delay the close, so that the tunnel can report a more specific error first.
     socket.on('close', () => setImmediate(() => this.destroy()));
   }
 
@@ -63,12 +63,12 @@ export class TunnelStream extends Duplex {
     this.uncork();
   }
 
-  /** Takes the bytes of a message. They must not change afterwards. */
+  /** Pushes a received message into the stream. The caller must not modify it afterwards. */
   receive(chunk: Uint8Array): void {
     if (chunk.length > 0 && !this.push(chunk)) this.#carrier?.pause();
   }
 
-  /** As for a socket: closes when everything is written. */
+  /** Closes the stream once all data is written, like `Socket.destroySoon`. */
   destroySoon(): void {
     this.end(() => this.destroy());
   }

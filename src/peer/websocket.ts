@@ -24,7 +24,7 @@ const upgrader = new WebSocketServer({
   noServer: true,
   clientTracking: false,
   path: PATH,
-  // Any web page can open a WebSocket to a loopback port, where nodes need no secret.
+  // Reject browsers: any web page can connect to a loopback port, where nodes need no secret.
   verifyClient: ({ req }, answer) => answer(req.headers.origin === undefined, 403),
 });
 
