@@ -4,48 +4,48 @@ import { createServer, type Server, type TLSSocket } from 'node:tls';
 import type { CertificateFiles, Credentials, CredentialStore } from './credentials.ts';
 import { certificateProblem, connectionProblem } from './problem.ts';
 
-/** How connections are accepted. */
+/** Options of `TlsAcceptor`. */
 export interface AcceptorOptions {
   readonly store: CredentialStore;
-  /** Whether the other side needs a certificate. */
+  /** Whether the client must present a valid certificate. */
   readonly verifyClient: boolean;
-  /** The common name it must have; null: any. */
+  /** The common name required in the client's certificate; null accepts any. */
   readonly verifyCommonName: string | null;
-  /** Of ALPN, what is spoken here; none: whatever the other side likes. */
+  /** The supported ALPN protocols. An empty list disables ALPN. */
   readonly protocols: readonly string[];
   readonly timeoutMs: number;
 }
 
-/** For ALPN of the HTTP server. */
+/** The ALPN protocols of the HTTP server. */
 export const HTTP_PROTOCOLS: readonly string[] = ['http/1.1'];
 
-/** What became of a connection. */
+/** The result of a TLS handshake. */
 export type Accepted =
   | {
       readonly kind: 'secure';
       readonly socket: TLSSocket;
-      /** Why the certificate of the other side cannot be accepted: then it may only be told. */
+      /** The client certificate error, or null. If set, use the socket only to report it. */
       readonly problem: string | null;
     }
   /**
-   * It is closed after this; `reason` is null when the other side left. Who does not use TLS can be
-   * told something on the plain socket.
+   * The handshake failed and the socket will be closed. `reason` is null if the client
+   * disconnected. If `isPlain`, the client does not use TLS and can be sent a plaintext error.
    */
   | { readonly kind: 'failed'; readonly reason: string | null; readonly isPlain: boolean };
 
-/** The other side left. */
+/** The result when the client disconnects during the handshake. */
 const GONE: Accepted = { kind: 'failed', reason: null, isPlain: false };
 
 type Waiting = (accepted: Accepted) => void;
 
 /**
- * The accepting side of TLS, for sockets that somebody else accepted. It uses a server that does
- * not listen, since only a server of Node's tells whether the certificate of a client is valid.
+ * Performs the server side of the TLS handshake on sockets that are already accepted. It uses a
+ * non-listening `tls.Server`, because only that API reports whether a client certificate is valid.
  */
 export class TlsAcceptor {
   readonly #options: AcceptorOptions;
   readonly #server: Server;
-  /** By the ends of the connection, which the socket and the one on top of it share. */
+  /** Pending handshakes, keyed by the addresses that a TCP socket shares with its TLS socket. */
   readonly #waiting = new Map<string, Waiting>();
   #credentials: Credentials;
 
@@ -59,7 +59,7 @@ export class TlsAcceptor {
       key,
       ca,
       requestCert: verifyClient,
-      // Who is refused is told why: `#onSecure` looks at the certificate.
+      // `#onSecure` checks the certificate instead, so that a rejected client can be told why.
       rejectUnauthorized: false,
       handshakeTimeout: timeoutMs,
       ...(protocols.length === 0 ? undefined : { ALPNProtocols: [...protocols] }),
@@ -76,7 +76,7 @@ export class TlsAcceptor {
     return this.#options.verifyClient;
   }
 
-  /** Calls `done` once. Destroying `socket` ends the handshake. */
+  /** Starts the handshake and calls `done` once. Destroying `socket` aborts the handshake. */
   accept(socket: Socket, done: (accepted: Accepted) => void): void {
     if (socket.remotePort === undefined) {
       socket.destroy();
@@ -89,11 +89,11 @@ export class TlsAcceptor {
       if (this.#waiting.get(ends) !== settle) return;
       this.#waiting.delete(ends);
       done(accepted);
-      // Node leaves it open after a timeout.
+      // Node does not close the socket after a handshake timeout.
       if (accepted.kind === 'failed' && !socket.writableEnded) socket.destroy();
     };
     this.#waiting.set(ends, settle);
-    // The one on top of it has the same errors, and the end follows.
+    // Ignore errors here: the TLS socket reports them too, and 'close' follows.
     socket.on('error', () => undefined);
     socket.once('close', () => {
       settle(GONE);
@@ -110,7 +110,7 @@ export class TlsAcceptor {
   }
 
   #onSecure(socket: TLSSocket): void {
-    // 'close' follows, and whoever gets the socket hears of errors, too.
+    // Prevent an unhandled error. 'close' follows, and the socket's owner adds its own listener.
     socket.on('error', () => undefined);
     const { verifyClient, verifyCommonName } = this.#options;
     const expected = { name: null, commonName: verifyCommonName };

@@ -7,7 +7,7 @@ import { isIP } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-/** What a certificate says. */
+/** The fields of a test certificate. */
 export interface CertificateOptions {
   readonly commonName: string;
   /** Host names and IPv4 addresses. */
@@ -34,7 +34,7 @@ const TAGS = {
   time: 0x18,
   sequence: 0x30,
   set: 0x31,
-  /** `[0]` and `[3]` of a certificate. */
+  /** The context-specific DER tags `[0]` and `[3]` of a certificate. */
   version: 0xa0,
   extensions: 0xa3,
   /** Kinds of a subject alternative name. */
@@ -47,7 +47,7 @@ const BASIC_CONSTRAINTS = [0x55, 0x1d, 0x13];
 const ALTERNATIVE_NAME = [0x55, 0x1d, 0x11];
 const ECDSA_WITH_SHA256 = [0x2a, 0x86, 0x48, 0xce, 0x3d, 0x04, 0x03, 0x02];
 
-/** Makes certificates. */
+/** A certificate authority for tests. */
 export class Authority {
   readonly cert: string;
   readonly #name: string;
@@ -86,24 +86,24 @@ export class Authority {
     );
     const signature = der('bitString', [0], sign('sha256', body, this.#key));
     const base64 = der('sequence', body, algorithm, signature).toString('base64');
-    // An empty line would end a header.
+    // Avoid empty lines, which PEM parsers treat as the end of a header.
     const lines = (base64.match(/.{1,64}/g) ?? []).join('\n');
     return `-----BEGIN CERTIFICATE-----\n${lines}\n-----END CERTIFICATE-----\n`;
   }
 }
 
-/** A folder for files of certificates; removed when it is disposed. */
+/** A temporary folder for certificate files, removed when it is disposed. */
 export class CertificateFolder implements Disposable {
   readonly path: string = mkdtempSync(path.join(tmpdir(), 'quorlite-tls-'));
 
-  /** The path of a file with this content, which only its owner can read. */
+  /** Writes a file that only its owner can read, and returns its path. */
   write(name: string, text: string): string {
     const file = path.join(this.path, name);
     writeFileSync(file, text, { mode: 0o600 });
     return file;
   }
 
-  /** Files of a certificate, as settings take them. */
+  /** Writes a certificate and its key to files, and returns their paths. */
   pair(name: string, { cert, key }: Issued): Issued {
     return { cert: this.write(`${name}.crt`, cert), key: this.write(`${name}.key`, key) };
   }
@@ -113,7 +113,7 @@ export class CertificateFolder implements Disposable {
   }
 }
 
-/** For the dates of a certificate. */
+/** Returns the date `days` days from now, for certificate validity periods. */
 export function daysFromNow(days: number): Date {
   return new Date(Date.now() + days * DAY_MS);
 }
@@ -133,7 +133,7 @@ function alternativeName(name: string): Buffer {
     : der('ipAddress', name.split('.').map(Number));
 }
 
-/** `YYYYMMDDHHMMSSZ`. */
+/** Encodes a date as a DER time in the form `YYYYMMDDHHMMSSZ`. */
 function timeOf(date: Date): Buffer {
   return der('time', Buffer.from(`${date.toISOString().replaceAll(/\D/g, '').slice(0, 14)}Z`));
 }

@@ -20,7 +20,7 @@ function refuses(files: CertificateFiles, message: RegExp): void {
   assert.throws(() => new CredentialStore(files, silentLogger), { code: 'configuration', message });
 }
 
-/** Lets the time pass after which files are looked at again. */
+/** Mocks the clock. Returns a function that advances it past the file check interval. */
 function clockOf(t: TestContext): () => void {
   let now = 0;
   t.mock.method(performance, 'now', () => now);
@@ -62,11 +62,14 @@ test('CredentialStore warns of a certificate that others will refuse', () => {
     accepts({ ...folder.pair('n', issued), ca: null }, recordingLogger(lines));
   }
   assert.equal(lines.length, 2);
-  assert.match(lines[0] ?? '', /^warn Others will refuse .*it expired on \d{4}-/);
-  assert.match(lines[1] ?? '', /^warn Others will refuse .*it is not valid before \d{4}-/);
+  assert.match(lines[0] ?? '', /^warn Clients and peers will reject .*it expired on \d{4}-/);
+  assert.match(
+    lines[1] ?? '',
+    /^warn Clients and peers will reject .*it is not valid before \d{4}-/,
+  );
 });
 
-test('CredentialStore gives the new certificate once its files were replaced', (t) => {
+test('CredentialStore returns the new certificate after its files are replaced', (t) => {
   using folder = new CertificateFolder();
   const pass = clockOf(t);
   const lines: string[] = [];
@@ -81,7 +84,7 @@ test('CredentialStore gives the new certificate once its files were replaced', (
   pass();
   assert.equal(store.current, before);
   assert.equal(lines.length, 1);
-  assert.match(lines[0] ?? '', /^error The new certificate is not used, the old one stays/);
+  assert.match(lines[0] ?? '', /^error Cannot load the new certificate; keeping the old one/);
   folder.write('n.key', second.key);
   pass();
   assert.equal(store.current.cert.toString(), second.cert);
@@ -92,7 +95,7 @@ test('CredentialStore gives the new certificate once its files were replaced', (
   assert.match(lines[2] ?? '', /there is no such file/);
 });
 
-test('CredentialStore follows links, as volumes of Kubernetes have them', (t) => {
+test('CredentialStore follows symlinks, as used in Kubernetes volumes', (t) => {
   using folder = new CertificateFolder();
   const pass = clockOf(t);
   const link = (target: string): void => {

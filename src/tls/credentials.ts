@@ -5,17 +5,17 @@ import { createSecureContext, type SecureContext } from 'node:tls';
 import { messageOf, QuorliteError } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
 
-/** Files in PEM format. */
+/** Paths of the TLS certificate and key files, in PEM format. */
 export interface CertificateFiles {
-  /** The certificate of this node, and after it those between it and its authority. */
+  /** This node's certificate, followed by any intermediate certificates. */
   readonly cert: string;
-  /** Its private key. */
+  /** The certificate's private key. */
   readonly key: string;
-  /** Authorities that the certificates of others must come from; null: those that Node.js knows. */
+  /** The trusted CA certificates; null uses the default CAs of Node.js. */
   readonly ca: string | null;
 }
 
-/** What the files had when they were read. */
+/** The loaded contents of the certificate files. */
 export interface Credentials {
   readonly cert: Buffer;
   readonly key: Buffer;
@@ -23,17 +23,17 @@ export interface Credentials {
   readonly context: SecureContext;
 }
 
-/** How often the files are looked at, at most; only new connections ask. */
+/** Minimum interval between checks for changed files. Only new connections trigger a check. */
 const LOOK_MS = 1_000;
 
-/** Rights to a private key that nobody but its owner may have. */
+/** Permission bits that a private key file must not have: any access by group or others. */
 const OTHERS = 0o077;
-/** Of root's files a service can only read those of its group, as in volumes of Kubernetes. */
+/** Forbidden bits for a key owned by root. Group read is allowed, as Kubernetes volumes need it. */
 const OTHERS_OF_ROOT = 0o037;
 
 /**
- * The certificate of this node, as its files have it now. Files that were replaced and cannot be
- * used are reported once, and what was read before stays.
+ * Holds this node's certificate and reloads it when its files change. If the new files are invalid,
+ * it logs the error once and keeps the previous certificate.
  */
 export class CredentialStore {
   readonly files: CertificateFiles;
@@ -51,7 +51,7 @@ export class CredentialStore {
     this.#warnOfDates();
   }
 
-  /** For a new connection. */
+  /** The credentials to use for a new connection, reloaded if the files have changed. */
   get current(): Credentials {
     const now = performance.now();
     if (now - this.#lookedAtMs >= LOOK_MS) {
@@ -62,7 +62,7 @@ export class CredentialStore {
   }
 
   #look(): void {
-    // Taken first: what changes while the files are read is seen next time.
+    // Take the stamp before reading, so that a change during the read is detected next time.
     const stamp = stampOf(this.files);
     if (stamp === this.#stamp) return;
     this.#stamp = stamp;
@@ -73,19 +73,22 @@ export class CredentialStore {
       this.#warnOfDates();
     } catch (error) {
       const reason = messageOf(error);
-      this.#logger.error?.('The new certificate is not used, the old one stays', { cert, reason });
+      this.#logger.error?.('Cannot load the new certificate; keeping the old one', {
+        cert,
+        reason,
+      });
     }
   }
 
   #warnOfDates(): void {
     const problem = dateProblem(new X509Certificate(this.#credentials.cert));
     if (problem === null) return;
-    const text = 'Others will refuse the certificate of this node';
+    const text = 'Clients and peers will reject the certificate of this node';
     this.#logger.warn?.(text, { cert: this.files.cert, reason: `it ${problem}` });
   }
 }
 
-/** `expired on …` or `is not valid before …`; null when `certificate` is valid now. */
+/** Returns `expired on …` or `is not valid before …`, or null if `certificate` is valid now. */
 export function dateProblem(certificate: X509Certificate): string | null {
   const now = new Date();
   const { validFromDate, validToDate } = certificate;
@@ -94,7 +97,7 @@ export function dateProblem(certificate: X509Certificate): string | null {
   return null;
 }
 
-/** Changes whenever one of the files does, also when a link leads to another one. */
+/** Returns a string that changes when a file is modified or its symlink is retargeted. */
 function stampOf({ cert, key, ca }: CertificateFiles): string {
   const stamps = [cert, key, ca].map((path) => {
     if (path === null) return '';
@@ -123,7 +126,7 @@ function checkKey(files: CertificateFiles, certificate: X509Certificate, key: Ke
     const text = `it does not belong to ${files.cert}; give the key of that certificate`;
     throw unusable(files.key, 'private key', text);
   }
-  // Windows has no such rights.
+  // Windows has no POSIX permission bits.
   if (process.platform === 'win32') return;
   const { mode, uid } = statSync(files.key);
   if ((mode & (uid === 0 ? OTHERS_OF_ROOT : OTHERS)) === 0) return;
@@ -141,7 +144,7 @@ function parse<T>(path: string, what: string, make: () => T): T {
     const { code } = error as NodeJS.ErrnoException;
     let reason = messageOf(error);
     if (code === 'ENOENT') reason = 'there is no such file';
-    else if (code === 'ERR_MISSING_PASSPHRASE') reason = 'it has a passphrase; store it without';
+    else if (code === 'ERR_MISSING_PASSPHRASE') reason = 'it has a passphrase; remove it';
     else if (code?.startsWith('ERR_OSSL') === true) reason = `it is not in PEM format (${reason})`;
     throw unusable(path, what, reason);
   }

@@ -8,7 +8,7 @@ import { CredentialStore } from './credentials.ts';
 import { certificateProblem } from './problem.ts';
 import type { PeerTlsSettings } from './settings.ts';
 
-/** TLS between nodes: each shows its certificate, whoever dialled. */
+/** TLS between nodes. A node uses the same certificate for incoming and outgoing connections. */
 export class PeerTls {
   readonly #settings: PeerTlsSettings;
   readonly #store: CredentialStore;
@@ -19,27 +19,27 @@ export class PeerTls {
     this.#store = new CredentialStore(settings, logger);
   }
 
-  /** For nodes that dial this one. `protocols` are for ALPN. */
+  /** Creates the acceptor for incoming peer connections. `protocols` are the ALPN protocols. */
   acceptor(timeoutMs: number, protocols: readonly string[] = []): TlsAcceptor {
     return new TlsAcceptor({ ...this.#settings, store: this.#store, protocols, timeoutMs });
   }
 
-  /** Dials a node. On `secureConnect` ask for the `problem` before anything is sent. */
+  /** Connects to a node. On `secureConnect`, the caller must check `problem` before sending. */
   dial(at: HostPort, protocols: readonly string[] = []): TLSSocket {
     const name = this.#settings.verifyName ?? at.host;
     return connect({
       ...at,
-      // Not allowed for addresses (RFC 6066, section 3).
+      // SNI must not be an IP address (RFC 6066, section 3).
       ...(isIP(name) === 0 ? { servername: name } : undefined),
       ALPNProtocols: [...protocols],
       secureContext: this.#store.current.context,
-      // So that `problem` can say what is wrong with which certificate.
+      // `problem` verifies the certificate instead, to give a more specific error message.
       rejectUnauthorized: false,
       checkServerIdentity: () => undefined,
     });
   }
 
-  /** Why the node that was dialled `at` this address cannot be accepted; null: it can. */
+  /** Verifies the certificate of the node dialled at `at`. Returns an error message or null. */
   problem(socket: TLSSocket, at: HostPort): string | null {
     const { noVerify, verifyName, verifyCommonName } = this.#settings;
     if (noVerify) return null;

@@ -5,28 +5,28 @@ import type { TLSSocket } from 'node:tls';
 import { messageOf } from '../base/errors.ts';
 import { dateProblem } from './credentials.ts';
 
-/** What the certificate of the other side must say; null: nothing. */
+/** The names required in the remote certificate. A null field is not checked. */
 export interface Expected {
   /** A host name or an IP address. */
   readonly name: string | null;
-  /** All of the common name of its subject. */
+  /** The subject's common name, which must match exactly. */
   readonly commonName: string | null;
 }
 
-/** What to do about errors of a connection, by their code. */
+/** Readable messages for connection errors, keyed by error code. */
 const ERRORS: Readonly<Record<string, string>> = {
   ERR_SSL_WRONG_VERSION_NUMBER: 'the other side does not use TLS, and this node does',
   ERR_SSL_HTTP_REQUEST: 'the other side does not use TLS, and this node does',
-  ERR_TLS_HANDSHAKE_TIMEOUT: 'the TLS handshake took too long',
+  ERR_TLS_HANDSHAKE_TIMEOUT: 'the TLS handshake timed out',
 };
 
 /**
- * Why the certificate that the other side showed cannot be accepted; null: it can. To be asked once
- * the handshake is over, before anything the other side says is believed.
+ * Verifies the remote certificate. Returns an error message, or null if it is acceptable. Call it
+ * after the handshake, before trusting any data from the socket.
  */
 export function certificateProblem(socket: TLSSocket, expected: Expected): string | null {
   const certificate = socket.getPeerX509Certificate();
-  // Asked first: a session that is resumed counts as authorized without one.
+  // Check this first: Node reports a resumed session as authorized even without a certificate.
   if (certificate === undefined) return 'it has no certificate';
   if (!socket.authorized) return chainProblem(certificate, String(socket.authorizationError));
   const { name, commonName } = expected;
@@ -39,7 +39,7 @@ export function certificateProblem(socket: TLSSocket, expected: Expected): strin
   return `the common name of its certificate is ${String(found)}, expected ${commonName}`;
 }
 
-/** The text of an error of a connection, whether or not it has to do with TLS. */
+/** Returns a readable message for a TLS or socket error. */
 export function connectionProblem(error: Error): string {
   const code = 'code' in error ? String(error.code) : '';
   return ERRORS[code] ?? messageOf(error);
@@ -50,7 +50,7 @@ function isFor(certificate: X509Certificate, name: string): boolean {
   return found !== undefined;
 }
 
-/** `db1.example, 10.0.0.1`; without alternative names the common name counts. */
+/** Lists a certificate's alternative names (`db1.example, 10.0.0.1`), or else its subject. */
 function namesIn(certificate: X509Certificate): string {
   const { subjectAltName, subject } = certificate;
   return subjectAltName?.replaceAll(/\b(?:DNS|IP Address):/g, '') ?? oneLine(subject);
@@ -60,7 +60,7 @@ function chainProblem(certificate: X509Certificate, code: string): string {
   const dates = dateProblem(certificate);
   if (dates !== null) return `its certificate ${dates}`;
   if (code === 'INVALID_PURPOSE') {
-    return 'its certificate is not for this use; make one for serverAuth and clientAuth';
+    return 'its certificate has the wrong key usage; create one for serverAuth and clientAuth';
   }
   const issuer = oneLine(certificate.issuer);
   return `its certificate comes from an authority that is not accepted here, ${issuer} (${code})`;

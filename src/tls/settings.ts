@@ -1,25 +1,25 @@
 import type { CertificateFiles } from './credentials.ts';
 
-/** TLS for clients. */
+/** TLS settings for client connections. */
 export interface ServerTlsSettings extends CertificateFiles {
-  /** Only who has a certificate of an authority in `ca` may connect. */
+  /** Requires clients to present a certificate issued by an authority in `ca`. */
   readonly verifyClient: boolean;
-  /** The common name that it must have; null: any. */
+  /** The common name required in the client's certificate; null accepts any. */
   readonly verifyCommonName: string | null;
 }
 
-/** TLS between nodes. The common name counts whoever dialled. */
+/** TLS settings between nodes. `verifyCommonName` applies to outgoing connections too. */
 export interface PeerTlsSettings extends ServerTlsSettings {
-  /** The name in the certificates of other nodes; null: the host that is dialled. */
+  /** The name required in other nodes' certificates; null uses the host that is dialled. */
   readonly verifyName: string | null;
   /** Accepts any certificate of a node that this one dials. */
   readonly noVerify: boolean;
 }
 
-/** As an application gives them: what is missing is not asked for. */
+/** TLS settings as an application passes them. Only `cert` and `key` are required. */
 export type TlsOptions<T extends CertificateFiles> = Pick<T, 'cert' | 'key'> & Partial<T>;
 
-/** Completes what an application gives. */
+/** Fills in the defaults for omitted TLS options. */
 export function completeTls(options: TlsOptions<PeerTlsSettings>): PeerTlsSettings {
   return {
     ca: null,
