@@ -1,7 +1,7 @@
 /**
- * Spans for OpenTelemetry. Its API is an optional peer dependency: without it nothing here is
- * called but `loadTracer`, once. The types of the package stay within this file, so that those of
- * quorlite can be used without it.
+ * OpenTelemetry tracing. `@opentelemetry/api` is an optional peer dependency; without it,
+ * `loadTracer` returns null. Its types are used only in this file, so that quorlite's own types
+ * work without the package.
  */
 
 import { createRequire } from 'node:module';
@@ -10,24 +10,24 @@ import type * as Api from '@opentelemetry/api';
 
 import { VERSION } from '../base/version.ts';
 
-/** Which trace a request belongs to, as HTTP says it: https://www.w3.org/TR/trace-context */
+/** The HTTP headers that identify a request's trace: https://www.w3.org/TR/trace-context */
 export interface TraceFields {
   readonly traceparent: string;
   readonly tracestate: string;
 }
 
-/** Values by their names in the semantic conventions of OpenTelemetry. */
+/** Span attributes, named according to the OpenTelemetry semantic conventions. */
 export type Attributes = Readonly<Record<string, string | number>>;
 
-/** Something that takes time. */
+/** A timed operation in a trace. */
 export interface Span {
-  /** What `work` begins belongs to the span. */
+  /** Runs `work` with this span active, so that spans it starts become children of this one. */
   run<T>(work: () => T): T;
-  /** `failure`: a class of errors, such as `timeout`; null: it succeeded. */
+  /** Ends the span. `failure` is an error type, such as `timeout`, or null on success. */
   end(failure: string | null, attributes?: Attributes): void;
 }
 
-/** Begins spans, which go to whatever the application has registered. */
+/** Creates spans with the tracer provider that the application has registered. */
 export class Tracer {
   readonly #api: typeof Api;
   readonly #tracer: Api.Tracer;
@@ -37,20 +37,20 @@ export class Tracer {
     this.#tracer = api.trace.getTracer('quorlite', VERSION);
   }
 
-  /** A request to a database. */
+  /** Starts a client span for a request to a database. */
   client(name: string, attributes: Attributes): Span {
     const { SpanKind, context } = this.#api;
     return this.#begin(name, { kind: SpanKind.CLIENT, attributes }, context.active());
   }
 
-  /** A request of a client, whose trace it continues; null: it belongs to none. */
+  /** Starts a server span. It continues the trace in `fields`, or starts a new trace if null. */
   server(name: string, attributes: Attributes, fields: TraceFields | null): Span {
     const { SpanKind, propagation, ROOT_CONTEXT } = this.#api;
     const parent = fields === null ? ROOT_CONTEXT : propagation.extract(ROOT_CONTEXT, fields);
     return this.#begin(name, { kind: SpanKind.SERVER, attributes }, parent);
   }
 
-  /** What a request to another process has to say to belong to the span that is active now. */
+  /** The headers that propagate the active span to another process. */
   get fields(): Readonly<Record<string, string>> {
     const fields = {};
     this.#api.propagation.inject(this.#api.context.active(), fields);
@@ -77,7 +77,7 @@ export class Tracer {
 
 let loaded: { readonly tracer: Tracer | null } | null = null;
 
-/** Null when the application does not have `@opentelemetry/api`. */
+/** Returns the shared tracer, or null if `@opentelemetry/api` is not installed. */
 export function loadTracer(): Tracer | null {
   loaded ??= { tracer: load() };
   return loaded.tracer;
