@@ -100,7 +100,7 @@ test('a certificate for the wrong name is rejected, and both names are logged', 
   );
 });
 
-test('a node with a certificate from an untrusted authority is told why it is rejected', async () => {
+test('a node with an untrusted certificate is told why it is rejected', async () => {
   const by = new Authority('stranger');
   await failsToConnect(
     { a: settings({}, { by }), b: good },

@@ -586,6 +586,6 @@ test('a term that does not fit in the journal is not adopted', () => {
     const { raft } = cluster.get('n1');
     for (const message of everyMessage(term)) cluster.step({ ...message, from: 'n2', to: 'n1' });
     assert.equal(raft.currentTerm, 0);
-    assert.match(cluster.trace.join('\n'), /protocol error of n2: .*of term/);
+    assert.match(cluster.trace.join('\n'), /protocol error of n2: Invalid term/);
   }
 });

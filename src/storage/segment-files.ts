@@ -124,6 +124,6 @@ function consecutiveSpares(
 function refuse(path: string, what: string): QuorliteError {
   return new QuorliteError(
     'corrupt',
-    `Cannot read journal segment ${path}: ${what}, which a crash cannot cause. ${RESTORE_OR_REJOIN}`,
+    `Cannot read journal segment ${path}: ${what}, which no crash can cause. ${RESTORE_OR_REJOIN}`,
   );
 }
