@@ -84,20 +84,20 @@ export class ByteWriter {
   }
 
   u8(value: number): this {
-    this.#room(1);
+    this.#reserve(1);
     this.#bytes[this.#length++] = value;
     return this;
   }
 
   u16(value: number): this {
-    this.#room(2);
+    this.#reserve(2);
     this.#view.setUint16(this.#length, value, true);
     this.#length += 2;
     return this;
   }
 
   u32(value: number): this {
-    this.#room(4);
+    this.#reserve(4);
     this.#view.setUint32(this.#length, value, true);
     this.#length += 4;
     return this;
@@ -105,7 +105,7 @@ export class ByteWriter {
 
   /** Writes a non-negative safe integer in eight bytes. */
   u53(value: number): this {
-    this.#room(8);
+    this.#reserve(8);
     this.#view.setUint32(this.#length, value % TWO_32, true);
     this.#view.setUint32(this.#length + 4, Math.floor(value / TWO_32), true);
     this.#length += 8;
@@ -113,14 +113,14 @@ export class ByteWriter {
   }
 
   i64(value: bigint): this {
-    this.#room(8);
+    this.#reserve(8);
     this.#view.setBigInt64(this.#length, value, true);
     this.#length += 8;
     return this;
   }
 
   f64(value: number): this {
-    this.#room(8);
+    this.#reserve(8);
     this.#view.setFloat64(this.#length, value, true);
     this.#length += 8;
     return this;
@@ -128,7 +128,7 @@ export class ByteWriter {
 
   /** Writes a non-negative safe integer as LEB128: 7 bits per byte, least significant first. */
   varint(value: number): this {
-    this.#room(8);
+    this.#reserve(8);
     let rest = value;
     while (rest >= 128) {
       this.#bytes[this.#length++] = (rest % 128) | 128;
@@ -144,7 +144,7 @@ export class ByteWriter {
   }
 
   raw(bytes: Uint8Array): this {
-    this.#room(bytes.length);
+    this.#reserve(bytes.length);
     this.#bytes.set(bytes, this.#length);
     this.#length += bytes.length;
     return this;
@@ -153,7 +153,7 @@ export class ByteWriter {
   /** Writes `length` bytes of `bytes`, starting at offset `start`. */
   part(bytes: Uint8Array, start: number, length: number): this {
     if (length > LOOP_BYTES_MAX) return this.raw(bytes.subarray(start, start + length));
-    this.#room(length);
+    this.#reserve(length);
     for (let at = 0; at < length; at++) this.#bytes[this.#length + at] = bytes[start + at] ?? 0;
     this.#length += length;
     return this;
@@ -172,7 +172,7 @@ export class ByteWriter {
   /** Writes a string as a varint byte length followed by UTF-8. */
   text(text: string): this {
     const worst = text.length * 3;
-    this.#room(8 + worst);
+    this.#reserve(8 + worst);
     // Short texts (worst case below 128 bytes) have a one-byte length: encode in place.
     if (worst < 128) {
       const { written } = textEncoder.encodeInto(text, this.#bytes.subarray(this.#length + 1));
@@ -198,7 +198,7 @@ export class ByteWriter {
     return this.#bytes.slice(0, this.#length);
   }
 
-  #room(more: number): void {
+  #reserve(more: number): void {
     const needed = this.#length + more;
     if (needed <= this.#bytes.length) return;
     let capacity = this.#bytes.length * 2;

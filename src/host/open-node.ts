@@ -11,9 +11,9 @@ import type { PersistOptions } from '../replica/compaction.ts';
 import type { Machine } from '../replica/machine.ts';
 import type { DataDirectory } from '../storage/directory.ts';
 import type { Disk } from '../storage/disk.ts';
+import { checkFreeSpace } from '../storage/free-space.ts';
 import { DirectoryLock } from '../storage/lock.ts';
 import { NodeDisk } from '../storage/node-disk.ts';
-import { keepRoom } from '../storage/room.ts';
 import { SnapshotStore } from '../storage/snapshots.ts';
 import type { PeerTls } from '../tls/peers.ts';
 import { DelayedDisk } from './delayed-disk.ts';
@@ -187,7 +187,7 @@ async function open(options: OpenNodeOptions, undo: Undo): Promise<OpenedNode> {
     storage,
     space,
     groupsStored: () => [...storage.groups, ...directory.groups, ...snapshots.groups],
-    keepRoom: (bytes) => keepRoom(disk, directory.snapshotsPath, bytes),
+    keepRoom: (bytes) => checkFreeSpace(disk, directory.snapshotsPath, bytes),
     start: () => host.start(options.peerAdvertise ?? transport.address ?? ownAddress(options)),
     leaveCluster: () => leave(host, { directory, clock }),
     stop: async () => {

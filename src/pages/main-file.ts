@@ -1,6 +1,6 @@
 import { QuorliteError } from '../base/errors.ts';
 import type { Cancellation } from '../storage/hash-file.ts';
-import { type Done, pause, runTask, type Task, Turnstile } from '../storage/task.ts';
+import { type Done, pause, runTask, type Task, TaskMutex } from '../storage/task.ts';
 import { type BaseFile, DamagedPage } from './base-file.ts';
 import { openCopy, writeCopy, type WrittenCopy } from './copy.ts';
 import { hashPages } from './hash-pages.ts';
@@ -47,7 +47,7 @@ export class MainFile implements BaseFile {
   beforeCheckpoint: () => Task<void> = function* nothing() {};
   readonly #directory: StateDirectory;
   readonly #state: LiveState;
-  readonly #changes: Turnstile;
+  readonly #changes: TaskMutex;
   #failure: QuorliteError | null = null;
   readonly #closing: Cancellation = { cancelled: false };
   /** Of the state that is here: it ends when a copy is installed. */
@@ -57,7 +57,7 @@ export class MainFile implements BaseFile {
   constructor(directory: StateDirectory, state: LiveState) {
     this.#directory = directory;
     this.#state = state;
-    this.#changes = new Turnstile(directory.clock);
+    this.#changes = new TaskMutex(directory.clock);
   }
 
   /**

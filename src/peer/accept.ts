@@ -19,7 +19,7 @@ import {
   CONNECTION_KINDS,
   type Identity,
   type Refusal,
-  STRANGER_LINE,
+  WRONG_PORT_MESSAGE,
   type Transcript,
   decodeHello,
   decodePreamble,
@@ -48,7 +48,7 @@ export class Acceptor {
   readonly #tls: TlsAcceptor | null;
   /** Sockets that are in the TLS handshake or whose protocol is not known yet. */
   readonly #securing = new Set<Socket>();
-  readonly #guests = new Set<Guest>();
+  readonly #handshakes = new Set<IncomingHandshake>();
   /** The last TLS error of each remote host. Removed when the host connects successfully. */
   readonly #problems = new Map<string, string>();
 
@@ -58,8 +58,8 @@ export class Acceptor {
     this.#tls =
       context.tls?.acceptor(context.limits.handshakeTimeoutMs, context.tunnel?.protocols) ?? null;
     this.#server = createServer((socket) => {
-      const isFull = this.#guests.size + this.#securing.size >= context.limits.handshakesMax;
-      if (isFull) this.#dismissFirst();
+      const isFull = this.#handshakes.size + this.#securing.size >= context.limits.handshakesMax;
+      if (isFull) this.#abortOldest();
       if (onHttp2 === undefined) this.#onSocket(socket);
       else this.#detectProtocol(socket, onHttp2);
     });
@@ -87,7 +87,7 @@ export class Acceptor {
   /** Ends unfinished handshakes and resolves when the port is free. */
   close(): Promise<void> {
     for (const socket of this.#securing) socket.destroy();
-    for (const guest of this.#guests) guest.dismiss();
+    for (const handshake of this.#handshakes) handshake.abort();
     return new Promise((resolve) => {
       this.#server.close(() => resolve());
     });
@@ -117,7 +117,7 @@ export class Acceptor {
 
   #onSocket(socket: Socket): void {
     if (this.#tls === null) {
-      this.#welcome(socket, null);
+      this.#startHandshake(socket, null);
       return;
     }
     this.#securing.add(socket);
@@ -125,16 +125,16 @@ export class Acceptor {
     this.#tls.accept(socket, (accepted) => {
       this.#securing.delete(socket);
       this.#report(remote, accepted);
-      if (accepted.kind === 'secure') this.#welcome(accepted.socket, accepted.problem);
-      else if (accepted.isPlain) socket.end(STRANGER_LINE);
+      if (accepted.kind === 'secure') this.#startHandshake(accepted.socket, accepted.problem);
+      else if (accepted.isPlain) socket.end(WRONG_PORT_MESSAGE);
     });
   }
 
   /** Closes the oldest pending handshake. Real nodes finish theirs within milliseconds. */
-  #dismissFirst(): void {
+  #abortOldest(): void {
     const [socket] = this.#securing;
-    const [guest] = this.#guests;
-    if (socket === undefined) guest?.dismiss();
+    const [handshake] = this.#handshakes;
+    if (socket === undefined) handshake?.abort();
     else {
       this.#securing.delete(socket);
       socket.destroy();
@@ -142,12 +142,16 @@ export class Acceptor {
   }
 
   /** Starts the peer handshake. `problem` is the certificate error, if there is one. */
-  #welcome(socket: Socket, problem: string | null): void {
-    const guest = new Guest(this.#context, { socket, problem }, (connection, identity) => {
-      this.#guests.delete(guest);
-      if (connection !== null && identity !== null) this.#onAccepted(connection, identity);
-    });
-    this.#guests.add(guest);
+  #startHandshake(socket: Socket, problem: string | null): void {
+    const handshake = new IncomingHandshake(
+      this.#context,
+      { socket, problem },
+      (connection, identity) => {
+        this.#handshakes.delete(handshake);
+        if (connection !== null && identity !== null) this.#onAccepted(connection, identity);
+      },
+    );
+    this.#handshakes.add(handshake);
   }
 
   /** Logs a TLS failure, unless it is the same as the previous one from this host. */
@@ -165,11 +169,11 @@ export class Acceptor {
 }
 
 /** The handshake of an accepted socket, until the peer is authenticated or the socket closes. */
-class Guest implements ConnectionOwner {
+class IncomingHandshake implements ConnectionOwner {
   readonly #context: PeerContext;
   readonly #connection: Connection;
   readonly #remote: string;
-  readonly #leave: (connection: Connection | null, identity: Identity | null) => void;
+  readonly #onDone: (connection: Connection | null, identity: Identity | null) => void;
   readonly #timer: Timer;
   /** The certificate error for which the peer will be rejected, or null. */
   readonly #problem: string | null;
@@ -182,10 +186,10 @@ class Guest implements ConnectionOwner {
   constructor(
     context: PeerContext,
     { socket, problem }: { readonly socket: Socket; readonly problem: string | null },
-    leave: (connection: Connection | null, identity: Identity | null) => void,
+    onDone: (connection: Connection | null, identity: Identity | null) => void,
   ) {
     this.#context = context;
-    this.#leave = leave;
+    this.#onDone = onDone;
     this.#problem = problem;
     this.#remote = `${socket.remoteAddress}:${socket.remotePort}`;
     const { limits, tunnel } = context;
@@ -197,12 +201,12 @@ class Guest implements ConnectionOwner {
       outboxBytesMax: limits.controlBytesMax,
       frameBytesMax: limits.frameBytesMax,
     });
-    this.#timer = context.clock.after(limits.handshakeTimeoutMs, () => this.dismiss());
+    this.#timer = context.clock.after(limits.handshakeTimeoutMs, () => this.abort());
     if (stream !== null) tunnel?.accept(socket, stream);
   }
 
   /** Closes the connection without sending a reason. */
-  dismiss(): void {
+  abort(): void {
     this.#connection.close();
     this.#done();
   }
@@ -210,7 +214,7 @@ class Guest implements ConnectionOwner {
   onPreamble(connection: Connection, bytes: Uint8Array | null): void {
     const theirs = bytes && decodePreamble(bytes);
     if (bytes === null || theirs === null) {
-      this.#part(encodeText(STRANGER_LINE), 'it does not speak the peer protocol');
+      this.#closeWith(encodeText(WRONG_PORT_MESSAGE), 'it does not speak the peer protocol');
       return;
     }
     const ours = makePreamble(this.#context, theirs.channel);
@@ -219,7 +223,7 @@ class Guest implements ConnectionOwner {
     this.#transcript = { dialler: bytes, acceptor: ours };
     const problem = preambleProblem(this.#context, theirs);
     // Send no reason: the dialling node detects the same mismatch from our preamble.
-    if (problem !== null) this.#part(NO_BYTES, problem);
+    if (problem !== null) this.#closeWith(NO_BYTES, problem);
   }
 
   onFrame(connection: Connection, frame: Frame): void {
@@ -263,23 +267,23 @@ class Guest implements ConnectionOwner {
     }
     this.#timer.cancel();
     connection.open();
-    this.#leave(connection, identity);
+    this.#onDone(connection, identity);
   }
 
   #refuse(refusal: Refusal): void {
     if (this.#transcript === null) return;
     const { secret } = this.#context;
-    this.#part(encodeRefusal(refusal, this.#hello, this.#transcript, secret), refusal.reason);
+    this.#closeWith(encodeRefusal(refusal, this.#hello, this.#transcript, secret), refusal.reason);
   }
 
   /** Sends final bytes and closes. The handshake limit and timeout apply until it is closed. */
-  #part(lastWords: Uint8Array, reason: string): void {
+  #closeWith(finalBytes: Uint8Array, reason: string): void {
     this.#context.logger.debug?.('peer rejected', { remote: this.#remote, reason });
-    this.#connection.closeAfter(lastWords, () => this.#done());
+    this.#connection.closeAfter(finalBytes, () => this.#done());
   }
 
   #done(): void {
     this.#timer.cancel();
-    this.#leave(null, null);
+    this.#onDone(null, null);
   }
 }

@@ -84,7 +84,7 @@ export class Calls {
   readonly #outstanding = new Map<number, Outstanding>();
   readonly #countOf = new Map<NodeId, number>();
   /** Disconnect count per peer. A response is dropped if the count changed since the request. */
-  readonly #lives = new Map<NodeId, number>();
+  readonly #generations = new Map<NodeId, number>();
   /** Cancel functions of unanswered incoming calls, keyed by caller and call id. */
   readonly #endings = new Map<NodeId, Map<number, () => void>>();
   /** Peers that disconnected and have not been sent a call since. */
@@ -177,7 +177,7 @@ export class Calls {
 
   /** Fails the pending calls to `peer`, whose outcome is unknown, and cancels the calls from it. */
   onDisconnected(peer: NodeId): void {
-    this.#lives.set(peer, (this.#lives.get(peer) ?? 0) + 1);
+    this.#generations.set(peer, (this.#generations.get(peer) ?? 0) + 1);
     this.#lost.add(peer);
     const endings = this.#endings.get(peer);
     this.#endings.delete(peer);
@@ -222,13 +222,13 @@ export class Calls {
   }
 
   #onCall(from: NodeId, { callId, group, topic, body }: Packet & { readonly kind: 'call' }): void {
-    const life = this.#lives.get(from);
+    const generation = this.#generations.get(from);
     let answered = false;
     const answer: Answer = (error, answerBody) => {
       assert(!answered, () => `A call of topic ${topic} from ${from} was answered twice`);
       answered = true;
       this.#endings.get(from)?.delete(callId);
-      if (this.#closed || this.#lives.get(from) !== life) return;
+      if (this.#closed || this.#generations.get(from) !== generation) return;
       // If the response cannot be queued, the caller will time out.
       this.#transport.send(from, { kind: 'answer', callId, error, body: answerBody });
       // Flush after the current event, so that all responses it produces share one write.

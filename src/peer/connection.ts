@@ -72,7 +72,7 @@ export class Connection {
 
   /** Queues a short message after any pending data and flushes immediately. */
   say(bytes: Uint8Array): void {
-    this.outbox.room(bytes.length)?.raw(bytes);
+    this.outbox.reserve(bytes.length)?.raw(bytes);
     this.outbox.flush();
   }
 
@@ -97,10 +97,10 @@ export class Connection {
     this.#socket.destroy();
   }
 
-  /** Sends `lastWords`, then closes the socket once they have been written. */
-  closeAfter(lastWords: Uint8Array, onClosed: () => void): void {
+  /** Sends `finalBytes`, then closes the socket once they have been written. */
+  closeAfter(finalBytes: Uint8Array, onClosed: () => void): void {
     if (this.#ended) return;
-    this.say(lastWords);
+    this.say(finalBytes);
     this.#ended = true;
     this.#socket.once('close', onClosed);
     this.#socket.destroySoon();

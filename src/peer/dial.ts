@@ -74,7 +74,7 @@ export class Link implements ConnectionOwner {
   #problem = '';
   #timer: Timer | null = null;
   /** True while waiting to reconnect after a network failure. */
-  #resting = false;
+  #inBackoff = false;
 
   constructor(context: PeerContext, target: LinkTarget, events: LinkEvents) {
     this.#context = context;
@@ -107,8 +107,8 @@ export class Link implements ConnectionOwner {
   }
 
   /** Skips the backoff after a network failure. Called when the peer has just dialled us. */
-  hurry(): void {
-    if (this.#resting) this.#redial();
+  skipBackoff(): void {
+    if (this.#inBackoff) this.#redial();
   }
 
   /** Closes the link permanently, without emitting an event. */
@@ -275,7 +275,7 @@ export class Link implements ConnectionOwner {
   #drop(): void {
     this.#timer?.cancel();
     this.#timer = null;
-    this.#resting = false;
+    this.#inBackoff = false;
     this.#open = false;
     this.#identity = null;
     this.#handshake = null;
@@ -292,14 +292,14 @@ export class Link implements ConnectionOwner {
     const times = pace === 'soon' ? this.#failures++ : this.#refusals++;
     const delayMs = Math.min(most, least * 2 ** Math.min(times, 20));
     // Add jitter, so that nodes that disconnected together do not all reconnect at once.
-    this.#resting = pace === 'soon';
+    this.#inBackoff = pace === 'soon';
     this.#wait(between(random, Math.ceil(delayMs / 2), Math.ceil(delayMs) + 1), () => {
       this.#redial();
     });
   }
 
   #redial(): void {
-    this.#resting = false;
+    this.#inBackoff = false;
     const { id } = this.target;
     if (id !== null && this.#events.isTaken(this, id)) this.#again('slow');
     else this.start();

@@ -35,7 +35,8 @@ export const CONNECTION_KINDS: Record<
 > = { hello: 1, welcome: 2, refusal: 3, confirm: 4, ping: 5 };
 
 /** The response to a client that connects to the peer port with another protocol. */
-export const STRANGER_LINE = 'quorlite: this port is for other nodes; use the client port.\r\n';
+export const WRONG_PORT_MESSAGE =
+  'quorlite: this port is for other nodes; use the client port.\r\n';
 
 const WRONG_SECRET = 'the remote node does not have the cluster secret of this node';
 

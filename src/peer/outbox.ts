@@ -39,7 +39,7 @@ export class Outbox {
    * Returns the writer for a frame of up to `bytes`, or null if the queue is too full. An empty
    * queue accepts a frame of any size.
    */
-  room(bytes: number): ByteWriter | null {
+  reserve(bytes: number): ByteWriter | null {
     const pending = this.pendingBytes;
     if (pending > 0 && pending + bytes > this.#bytesMax) return null;
     if (this.#writer.length === 0 && bytes > this.#capacity) this.#renew(bytes);

@@ -73,20 +73,20 @@ export class Peer implements ConnectionOwner {
   }
 
   attachOutgoing(link: Link, identity: Identity): void {
-    this.#meet(identity);
+    this.#setIdentity(identity);
     this.#outgoing = link;
-    this.#riseWhenComplete(identity);
+    this.#markUpWhenComplete(identity);
   }
 
   attachIncoming(connection: Connection, identity: Identity): void {
-    this.#meet(identity);
+    this.#setIdentity(identity);
     // A second socket on one channel means that the peer has abandoned the first.
     if (this.#incomingOf(connection.channel) !== null) this.end('it connected again', 'soon');
     this.#identity = identity;
     connection.owner = this;
     if (connection.channel === 'control') this.#control = connection;
     else this.#bulk = connection;
-    this.#riseWhenComplete(identity);
+    this.#markUpWhenComplete(identity);
   }
 
   /** Closes all sockets and reconnects with the given backoff. */
@@ -149,7 +149,7 @@ export class Peer implements ConnectionOwner {
     }
   }
 
-  #meet(identity: Identity): void {
+  #setIdentity(identity: Identity): void {
     if (this.#identity !== null && this.#identity.session !== identity.session) {
       this.end('another process connected with the same node id', 'soon');
     }
@@ -160,7 +160,7 @@ export class Peer implements ConnectionOwner {
     return channel === 'control' ? this.#control : this.#bulk;
   }
 
-  #riseWhenComplete(identity: Identity): void {
+  #markUpWhenComplete(identity: Identity): void {
     if (this.#up || this.#outgoing === null) return;
     if (this.#control === null || this.#bulk === null) return;
     this.#up = true;
@@ -169,13 +169,13 @@ export class Peer implements ConnectionOwner {
     this.#held = [];
     for (const packet of held) {
       // An event handler may have closed the connection.
-      if (!this.#sameLife(identity)) return;
+      if (!this.#isSameSession(identity)) return;
       this.#events.onPacket(this, packet);
     }
     for (const connection of this.incoming) connection.resume();
   }
 
-  #sameLife(identity: Identity): boolean {
+  #isSameSession(identity: Identity): boolean {
     return this.#up && this.#identity === identity;
   }
 }

@@ -11,7 +11,7 @@ import { QuorliteError } from '../base/errors.ts';
 import type { Address } from '../base/ids.ts';
 import { silentLogger } from '../base/logger.ts';
 import { Sfc32, below } from '../base/prng.ts';
-import { PROTOCOL_VERSION, STRANGER_LINE, encodePreamble } from './handshake.ts';
+import { PROTOCOL_VERSION, WRONG_PORT_MESSAGE, encodePreamble } from './handshake.ts';
 import type { PeerLimits } from './limits.ts';
 import { Outbox } from './outbox.ts';
 import { proxied } from './proxy.suite.ts';
@@ -89,7 +89,7 @@ for (const [who, bytes] of [
     const a = await nodes.start('a');
     const socket = dial(a.address);
     socket.write(bytes);
-    assert.equal(await readAll(socket), STRANGER_LINE);
+    assert.equal(await readAll(socket), WRONG_PORT_MESSAGE);
     assert.deepEqual(a.log, []);
   });
 }
@@ -234,7 +234,7 @@ test('flush() gives the bytes to the kernel before it returns', async () => {
   const socket = dial(`127.0.0.1:${port}`);
   await once(socket, 'connect');
   const outbox = new Outbox(socket, 1024);
-  outbox.room(4)?.u32(7);
+  outbox.reserve(4)?.u32(7);
   outbox.flush();
   assert.equal(outbox.pendingBytes, 0);
   assert.notEqual(Atomics.wait(shared, 0, 0, 5000), 'timed-out');

@@ -131,7 +131,7 @@ export class TcpTransport implements Transport {
       this.#context.logger.error?.('packet exceeds the frame size limit', { to, bytes });
       return false;
     }
-    const writer = outbox.room(bytes + FRAME_HEADER_BYTES);
+    const writer = outbox.reserve(bytes + FRAME_HEADER_BYTES);
     if (writer === null) return false;
     encodePacket(writer, packet);
     this.#unflushed.add(outbox);
@@ -233,7 +233,7 @@ export class TcpTransport implements Transport {
     else {
       // Update the expected id, because the address may have belonged to another node before.
       link.target = { ...link.target, id };
-      link.hurry();
+      link.skipBackoff();
     }
   }
 

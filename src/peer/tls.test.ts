@@ -15,7 +15,7 @@ import {
 } from '../tls/certificates.suite.ts';
 import { PeerTls } from '../tls/peers.ts';
 import { completeTls, type PeerTlsSettings } from '../tls/settings.ts';
-import { STRANGER_LINE } from './handshake.ts';
+import { WRONG_PORT_MESSAGE } from './handshake.ts';
 import { TcpTransport } from './tcp.ts';
 import {
   type Arena,
@@ -160,7 +160,7 @@ test('a plaintext client on a TLS port receives an explanation', async () => {
   socket.write('GET / HTTP/1.1\r\nHost: a\r\n\r\n');
   let text = '';
   for await (const chunk of socket) text += String(chunk);
-  assert.equal(text, STRANGER_LINE);
+  assert.equal(text, WRONG_PORT_MESSAGE);
 });
 
 test('a problem is logged once, however often a node tries', async (t) => {

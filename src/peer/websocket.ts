@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { WebSocket, WebSocketServer } from 'ws';
 
 import type { Address } from '../base/ids.ts';
-import { STRANGER_LINE } from './handshake.ts';
+import { WRONG_PORT_MESSAGE } from './handshake.ts';
 import {
   CHUNK_BYTES_MAX,
   statusError,
@@ -46,7 +46,7 @@ function dial(socket: Socket, stream: TunnelStream, address: Address): void {
 function accept(socket: Socket, stream: TunnelStream): void {
   // This server never listens: it only parses the request of one socket.
   const server = createServer((_, response) => {
-    response.writeHead(426, { connection: 'close', upgrade: 'websocket' }).end(STRANGER_LINE);
+    response.writeHead(426, { connection: 'close', upgrade: 'websocket' }).end(WRONG_PORT_MESSAGE);
   });
   server.on('upgrade', (request, upgraded, head) => {
     upgrader.handleUpgrade(request, upgraded, head, (webSocket) => attach(webSocket, stream));

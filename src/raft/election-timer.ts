@@ -29,7 +29,7 @@ export function restartTimer(state: State): void {
 }
 
 /** Cancels any fast failover and restarts the election timer, after a message from the leader. */
-export function calmTimer(state: State): void {
+export function cancelFailover(state: State): void {
   const { timer } = state;
   timer.failoverArmed = false;
   if (timer.failoverCampaigns !== null) {
@@ -40,7 +40,7 @@ export function calmTimer(state: State): void {
 }
 
 /** Schedules an early campaign after the leader disconnected. Voters go in configuration order. */
-export function hurryTimer(state: State): void {
+export function scheduleFailover(state: State): void {
   const { timer, settings, config, leader, id } = state;
   timer.failoverArmed = false;
   if (state.fitness === 'unfit') return;
@@ -50,7 +50,7 @@ export function hurryTimer(state: State): void {
 }
 
 /** Delays this node's failover campaign, so that another candidate's campaign can finish. */
-export function yieldTimer(state: State): void {
+export function postponeFailover(state: State): void {
   const { timer } = state;
   if (timer.failoverCampaigns === null && !timer.failoverArmed) return;
   timer.failoverArmed = false;
@@ -63,7 +63,7 @@ export function yieldTimer(state: State): void {
  * The unfit node may be the only one that can win and replicate the newest entries. It still pauses
  * briefly, so that fit nodes with the same entries can campaign first.
  */
-export function helpTimer(state: State): void {
+export function shortenUnfitTimer(state: State): void {
   if (state.fitness !== 'unfit') return;
   const { timer } = state;
   timer.dueMs = Math.min(timer.dueMs, state.now + drawPause(state));

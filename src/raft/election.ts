@@ -1,5 +1,10 @@
 import type { NodeId } from '../base/ids.ts';
-import { helpTimer, redrawTimer, restartTimer, yieldTimer } from './election-timer.ts';
+import {
+  shortenUnfitTimer,
+  redrawTimer,
+  restartTimer,
+  postponeFailover,
+} from './election-timer.ts';
 import type { Position } from './entry.ts';
 import type { PreVote, PreVoteReply, TimeoutNow, Vote, VoteReply } from './message.ts';
 import { participants, isVoter, voteResult } from './quorum.ts';
@@ -48,9 +53,9 @@ export function hearsLeader(state: State, asking: NodeId): boolean {
 export function onPreVote(state: State, message: PreVote): void {
   const { from: to, term } = message;
   const granted = mayVote(state, message, term > state.term);
-  if (granted) yieldTimer(state);
+  if (granted) postponeFailover(state);
   else if (!hearsLeader(state, to) && !isUpToDate(message.last, state.log.lastPosition)) {
-    helpTimer(state);
+    shortenUnfitTimer(state);
   }
   // A grant carries the requested term. A rejection carries ours, so the sender can catch up.
   const replyTerm = granted ? term : state.term;
@@ -98,13 +103,13 @@ export function onTimeoutNow(state: State, message: TimeoutNow): void {
   if (state.role.kind !== 'follower' || !state.promotable || state.fitness === 'unfit') return;
   if (state.leader !== message.from && state.leader !== null) return;
   if (state.log.last < message.lastIndex) return;
-  stand(state, true);
+  startElection(state, true);
 }
 
 function countPreVotes(state: State): void {
   if (state.role.kind !== 'pre-candidate') return;
   const result = voteResult(state.config, state.role.votes);
-  if (result === 'won') stand(state, false);
+  if (result === 'won') startElection(state, false);
   else if (result === 'lost') becomeFollower(state, state.term, null);
 }
 
@@ -120,7 +125,7 @@ function countVotes(state: State): void {
  * Otherwise the node could crash, restart with a shorter log, campaign again in the same term, and
  * win with delayed votes that were granted for the longer log.
  */
-function stand(state: State, transfer: boolean): void {
+function startElection(state: State, transfer: boolean): void {
   becomeCandidate(state);
   const { term, id: from } = state;
   const last = state.log.lastPosition;

@@ -1,5 +1,5 @@
 import { commitTo } from './commit.ts';
-import { calmTimer } from './election-timer.ts';
+import { cancelFailover } from './election-timer.ts';
 import type { Entry, Index, Position } from './entry.ts';
 import type { Append, Heartbeat } from './message.ts';
 import { considerRecovered, enterRecovering, trust } from './recovery.ts';
@@ -21,7 +21,7 @@ export function acceptLeader(state: State, message: Append | Heartbeat): boolean
   state.contact.heardMs = state.now;
   state.contact.heardFrom = from;
   state.contact.lost = false;
-  calmTimer(state);
+  cancelFailover(state);
   return true;
 }
 

@@ -7,7 +7,7 @@ import type { Entry, Position } from './entry.ts';
 import { Log, entryBytes } from './log.ts';
 
 /** A reference implementation of `Log`, using a plain array and linear scans. */
-class Twin {
+class Model {
   start: Position = { index: 0, term: 0 };
   entries: Entry[] = [];
 
@@ -61,17 +61,17 @@ test('R20: Log behaves like a plain array, including at its boundaries', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 25 }), (steps) => {
       const log = new Log({ index: 0, term: 0 }, []);
-      const twin = new Twin();
+      const model = new Model();
       for (const change of steps) {
-        apply(log, twin, change);
-        compare(log, twin);
+        apply(log, model, change);
+        compare(log, model);
       }
     }),
     { numRuns: 400 },
   );
 });
 
-function apply(log: Log, twin: Twin, change: Step): void {
+function apply(log: Log, model: Model, change: Step): void {
   if (change.kind === 'append') {
     let { term } = log.lastPosition;
     const entries = change.rises.map((rise, at): Entry => {
@@ -80,43 +80,46 @@ function apply(log: Log, twin: Twin, change: Step): void {
       return { index: log.last + 1 + at, term, kind: 'normal', data };
     });
     log.append(entries, 0);
-    twin.entries.push(...entries);
+    model.entries.push(...entries);
     return;
   }
   const { at } = change;
   if (change.kind === 'reset') {
     log.reset({ index: at, term: 3 });
-    twin.start = { index: at, term: 3 };
-    twin.entries = [];
+    model.start = { index: at, term: 3 };
+    model.entries = [];
   } else if (change.kind === 'truncate' && at >= log.first && at <= log.last) {
     log.truncate(at);
-    twin.entries = twin.entries.filter(({ index }) => index < at);
+    model.entries = model.entries.filter(({ index }) => index < at);
   } else if (change.kind === 'compact' && at > log.start.index && at <= log.last) {
-    twin.start = { index: at, term: twin.term(at) ?? 0 };
-    twin.entries = twin.entries.filter(({ index }) => index > at);
+    model.start = { index: at, term: model.term(at) ?? 0 };
+    model.entries = model.entries.filter(({ index }) => index > at);
     log.compact(at);
   }
 }
 
-function compare(log: Log, twin: Twin): void {
-  assert.deepEqual([log.start, log.first, log.last], [twin.start, twin.start.index + 1, twin.last]);
+function compare(log: Log, model: Model): void {
+  assert.deepEqual(
+    [log.start, log.first, log.last],
+    [model.start, model.start.index + 1, model.last],
+  );
   for (let index = log.first - 3; index <= log.last + 2; index++) {
-    assert.equal(log.term(index), twin.term(index), `term(${index})`);
+    assert.equal(log.term(index), model.term(index), `term(${index})`);
   }
   for (let after = log.start.index; after <= log.last; after++) {
     const through = Math.min(log.last, after + 3);
-    const expected = twin.entries.filter(({ index }) => index > after && index <= through);
+    const expected = model.entries.filter(({ index }) => index > after && index <= through);
     assert.deepEqual(log.entries(after, through), expected);
     const bytes = expected.reduce((sum, entry) => sum + entryBytes(entry), 0);
     assert.equal(log.bytes(after, through), bytes);
     for (let term = 0; term < 5; term++) {
       const position = { index: after + 1, term };
       const floor = log.start.index + 1;
-      assert.equal(log.lastNotNewer(position, floor), twin.lastNotNewer(position, floor));
+      assert.equal(log.lastNotNewer(position, floor), model.lastNotNewer(position, floor));
     }
     if (after === log.last) continue;
     for (const bytesMax of [1, 30, 70, 1000]) {
-      assert.equal(log.throughWithin(after, bytesMax), twin.throughWithin(after, bytesMax));
+      assert.equal(log.throughWithin(after, bytesMax), model.throughWithin(after, bytesMax));
     }
   }
 }

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { World } from './testing/world.suite.ts';
-import type { Weather } from './testing/world.suite.ts';
+import type { Scenario } from './testing/world.suite.ts';
 
 const STEPS = 1600;
 
-const WEATHERS: Record<string, Weather> = {
+const SCENARIOS: Record<string, Scenario> = {
   'three voters': { voters: 3, spares: 0, raw: true, lossy: false, leases: false },
   'five voters': { voters: 5, spares: 0, raw: false, lossy: false, leases: false },
   'changing members': { voters: 3, spares: 2, raw: false, lossy: false, leases: false },
@@ -21,13 +21,13 @@ const WEATHERS: Record<string, Weather> = {
   leases: { voters: 3, spares: 1, raw: true, lossy: false, leases: true },
 };
 
-for (const [name, weather] of Object.entries(WEATHERS)) {
+for (const [name, scenario] of Object.entries(SCENARIOS)) {
   test(`the Raft guarantees hold under random schedules: ${name}`, () => {
     const seeds = Number(process.env['RAFT_SEEDS'] ?? 350);
     const first = Number(process.env['RAFT_FIRST_SEED'] ?? 1);
     const total = { elections: 0, commits: 0, reads: 0 };
     for (let seed = first; seed < first + seeds; seed++) {
-      const { counts } = run(seed, weather);
+      const { counts } = run(seed, scenario);
       total.elections += counts.elections;
       total.commits += counts.commits;
       total.reads += counts.reads;
@@ -39,13 +39,13 @@ for (const [name, weather] of Object.entries(WEATHERS)) {
   });
 }
 
-function run(seed: number, weather: Weather): World['oracle'] {
-  const world = new World(seed, weather);
+function run(seed: number, scenario: Scenario): World['oracle'] {
+  const world = new World(seed, scenario);
   try {
     for (let step = 0; step < STEPS; step++) world.act();
     world.settle(600);
     // Permanent data loss may stop progress, so only safety is checked with lossy disks.
-    if (!weather.lossy) checkSettled(world);
+    if (!scenario.lossy) checkSettled(world);
   } catch (cause) {
     throw new Error(`Seed ${seed} fails: ${String(cause)}`, { cause });
   }

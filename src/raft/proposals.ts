@@ -40,7 +40,7 @@ export type ConfigProposal =
 
 /** Returns why a proposal would be rejected now, or null if it would be accepted. */
 export function refusal(state: State): RefusalReason | null {
-  const leader = office(state);
+  const leader = leaderOrRefusal(state);
   if (typeof leader === 'string') return leader;
   // An unfit node is leader only until it can transfer leadership.
   if (state.fitness === 'unfit') return 'transferring';
@@ -63,7 +63,7 @@ export function propose(state: State, payloads: readonly Uint8Array[]): Proposal
  */
 export function proposeConfig(state: State, change: ConfigChange): ConfigProposal {
   const { leader: known } = state;
-  const leader = office(state);
+  const leader = leaderOrRefusal(state);
   if (typeof leader === 'string') return { ok: false, reason: leader, leader: known, detail: '' };
   if (!committedInTerm(state, leader)) {
     return { ok: false, reason: 'not-ready', leader: known, detail: '' };
@@ -93,7 +93,7 @@ function canCommit({ id: self }: State, { peers }: Leader, config: Config): bool
 }
 
 /** Returns the leader state if this node accepts proposals, or else the reason why it does not. */
-function office(state: State): Leader | RefusalReason {
+function leaderOrRefusal(state: State): Leader | RefusalReason {
   const { role } = state;
   if (role.kind !== 'leader') return isRemoved(state) ? 'removed' : 'not-leader';
   if (role.transfer !== null) return 'transferring';

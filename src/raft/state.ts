@@ -144,7 +144,7 @@ export class State {
   now: number;
   lastTickMs: number;
   /** The previous tick ran late, so its timeout check was postponed; see timing.ts. */
-  judgementDeferred = false;
+  timeoutCheckDeferred = false;
   readonly timer: ElectionTimer;
   readonly contact: LeaderContact;
 

@@ -1,4 +1,4 @@
-import { hurryTimer } from './election-timer.ts';
+import { scheduleFailover } from './election-timer.ts';
 import { onElectionTimeout } from './election.ts';
 import { dropRemoved } from './membership.ts';
 import { hasQuorum } from './quorum.ts';
@@ -13,8 +13,8 @@ export function tick(state: State, now: number): void {
   state.now = Math.max(state.now, now);
   const late = state.now - state.lastTickMs > state.settings.heartbeatIntervalMs;
   state.lastTickMs = state.now;
-  if (state.timer.failoverArmed) hurryTimer(state);
-  judge(state, late);
+  if (state.timer.failoverArmed) scheduleFailover(state);
+  checkTimeouts(state, late);
   if (state.role.kind === 'leader') tickLeader(state, state.role);
   else expireReads(state);
 }
@@ -22,7 +22,7 @@ export function tick(state: State, now: number): void {
 /** The time at which the next tick has something to do. */
 export function deadline(state: State): number {
   const { role, timer } = state;
-  if (state.judgementDeferred || timer.failoverArmed) return state.lastTickMs;
+  if (state.timeoutCheckDeferred || timer.failoverArmed) return state.lastTickMs;
   if (role.kind === 'leader') {
     // The quorum check needs no deadline of its own: it runs on a heartbeat tick.
     return Math.min(
@@ -51,18 +51,18 @@ function tickLeader(state: State, leader: Leader): void {
  * peers would appear to be down. A late tick therefore postpones the check until after one I/O
  * poll. It never does so twice in a row, or a driver that ticks slowly would never run the check.
  */
-function judge(state: State, late: boolean): void {
+function checkTimeouts(state: State, late: boolean): void {
   const { role, timer } = state;
   const due = role.kind === 'leader' ? role.quorumDueMs : timer.dueMs;
   if (state.now < due) {
-    state.judgementDeferred = false;
+    state.timeoutCheckDeferred = false;
     return;
   }
-  if (late && !state.judgementDeferred) {
-    state.judgementDeferred = true;
+  if (late && !state.timeoutCheckDeferred) {
+    state.timeoutCheckDeferred = true;
     return;
   }
-  state.judgementDeferred = false;
+  state.timeoutCheckDeferred = false;
   if (role.kind === 'leader') checkQuorum(state, role);
   else onElectionTimeout(state);
 }

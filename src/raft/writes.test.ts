@@ -15,7 +15,7 @@ type Step =
   | { readonly kind: 'take' | 'done' };
 
 /** A reference model of a disk that completes writes in order. */
-class Twin {
+class Model {
   written = 0;
   /** The entries of each pending write, and the entries on disk. */
   readonly queue: Entry[][] = [];
@@ -40,18 +40,18 @@ test('Writes.durable is the last index up to which the disk matches the current 
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const log = new Log({ index: 0, term: 0 }, []);
       const writes = new Writes(0);
-      const twin = new Twin();
+      const model = new Model();
       let ticket = 0;
       for (const [at, change] of steps.entries()) {
         if (change.kind === 'append') append(log, writes, { ...change, step: at });
         else if (change.kind === 'take') {
           const write = writes.take(log, HARD_STATE, 0);
-          if (write !== null) twin.queue.push([...write.entries]);
-        } else if (twin.queue.length > 0) {
-          twin.done();
+          if (write !== null) model.queue.push([...write.entries]);
+        } else if (model.queue.length > 0) {
+          model.done();
           writes.ioDone(++ticket);
         }
-        check(log, writes, twin, at);
+        check(log, writes, model, at);
       }
     }),
     { numRuns: 1000 },
@@ -77,11 +77,11 @@ function append(
   writes.entriesChanged(first);
 }
 
-function check(log: Log, writes: Writes, twin: Twin, step: number): void {
+function check(log: Log, writes: Writes, model: Model, step: number): void {
   const entries = log.entries(0, log.last);
   // Compare the data too: a rewritten entry can have the same index and term.
   const same = (at: number): boolean => {
-    const [onDisk, inLog] = [twin.disk[at], entries[at]];
+    const [onDisk, inLog] = [model.disk[at], entries[at]];
     return onDisk !== undefined && inLog !== undefined && equalBytes(onDisk.data, inLog.data);
   };
   let durable = 0;

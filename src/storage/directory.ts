@@ -235,13 +235,13 @@ function createIdentification(
   rejoin: readonly Address[],
 ): Identification {
   const { disk, node, cluster, random, createdBy } = options;
-  const strangers = ['meta', 'journal', 'databases'].filter((name) =>
+  const leftovers = ['meta', 'journal', 'databases'].filter((name) =>
     disk.exists(`${path}/${name}`),
   );
-  if (strangers.length > 0) {
+  if (leftovers.length > 0) {
     throw new QuorliteError(
       'configuration',
-      `Cannot open ${path}: quorlite.json is missing beside ${strangers.join(', ')}. Restore it, ` +
+      `Cannot open ${path}: quorlite.json is missing beside ${leftovers.join(', ')}. Restore it, ` +
         'or use an empty directory',
     );
   }

@@ -183,7 +183,7 @@ export function encodeSlot(meta: Meta): { readonly bytes: Uint8Array; readonly g
     .text(meta.identity.incarnation)
     .text(meta.identity.cluster ?? '');
   // Reserve space for the `complete` flag, the two counts and the checksum.
-  const room = CRC_AT - head.length - 17;
+  const available = CRC_AT - head.length - 17;
   let groups = 0;
   for (const { group, hardState } of meta.groups) {
     const { term, vote } = hardState;
@@ -196,7 +196,7 @@ export function encodeSlot(meta: Meta): { readonly bytes: Uint8Array; readonly g
       .varint(group)
       .varint(term)
       .varint(vote === null ? 0 : names.indexOf(vote) + 1);
-    if (list.length + nameBytes.length > room) {
+    if (list.length + nameBytes.length > available) {
       return assemble(head, {
         list: list.view().subarray(0, mark[0]),
         names: names.slice(0, mark[2]),

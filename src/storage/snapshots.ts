@@ -11,10 +11,10 @@ import type { GroupId } from '../base/ids.ts';
 import type { Config } from '../raft/config.ts';
 import type { Index, Position } from '../raft/entry.ts';
 import type { Disk, DiskFile } from './disk.ts';
+import { checkFreeSpace } from './free-space.ts';
 import { type Cancellation, type FileHash, hashFile } from './hash-file.ts';
 import { PartialSnapshot } from './partial-snapshot.ts';
 import { replaceFile } from './replace-file.ts';
-import { keepRoom } from './room.ts';
 import {
   decodeSnapshot,
   encodeSnapshot,
@@ -50,7 +50,7 @@ export interface SnapshotReader {
 }
 
 /** Returns the metadata for a synced and hashed file. Throws if the file must not be used. */
-type Judge = (found: FileHash) => SnapshotOffer;
+type Describe = (found: FileHash) => SnapshotOffer;
 
 /** The snapshots of a node. */
 export class SnapshotStore {
@@ -138,7 +138,7 @@ export class SnapshotStore {
     const known = this.#partials.get(offer.id);
     if (known !== undefined) return { have: null, partial: known };
     const path = `${this.#directory}/${offer.id}.part`;
-    if (!this.#disk.exists(path)) keepRoom(this.#disk, this.#directory, offer.size);
+    if (!this.#disk.exists(path)) checkFreeSpace(this.#disk, this.#directory, offer.size);
     const partial = new PartialSnapshot({ disk: this.#disk, path, offer });
     this.#partials.set(offer.id, partial);
     // Delete obsolete partial files now, because each may be as large as the database.
@@ -155,7 +155,7 @@ export class SnapshotStore {
     const { offer, path } = partial;
     partial.close();
     this.#partials.delete(offer.id);
-    const judge = (found: FileHash): SnapshotOffer => {
+    const describe = (found: FileHash): SnapshotOffer => {
       if (found.hash === offer.id && found.size === offer.size) return offer;
       throw new QuorliteError(
         'corrupt',
@@ -163,7 +163,7 @@ export class SnapshotStore {
           `${found.hash} were received, but ${offer.size} bytes with ${offer.id} were offered`,
       );
     };
-    this.#settle(path, done, judge);
+    this.#settle(path, done, describe);
   }
 
   /**
@@ -185,7 +185,7 @@ export class SnapshotStore {
         return;
       }
       if (found.hash === snapshot.id && found.size === snapshot.size) done(null);
-      else done(this.#condemn(snapshot));
+      else done(this.#removeCorrupt(snapshot));
     });
   }
 
@@ -237,9 +237,9 @@ export class SnapshotStore {
   }
 
   /**
-   * Syncs and hashes a file, then stores it with the metadata from `judge`. Deletes it on error.
+   * Syncs and hashes a file, then stores it with the metadata from `describe`. Deletes it on error.
    */
-  #settle(path: string, done: SnapshotDone, judge: Judge): void {
+  #settle(path: string, done: SnapshotDone, describe: Describe): void {
     const fail = (error: unknown): void => {
       if (this.#disk.exists(path)) this.#disk.remove(path);
       done(QuorliteError.from(error, 'disk'), null);
@@ -261,7 +261,7 @@ export class SnapshotStore {
         file.close();
         try {
           if (hashError !== null || found === null) throw hashError ?? new Error('no hash');
-          this.#complete(path, judge(found), done);
+          this.#complete(path, describe(found), done);
         } catch (error) {
           fail(error);
         }
@@ -350,7 +350,7 @@ export class SnapshotStore {
     }
   }
 
-  #condemn(snapshot: Snapshot): QuorliteError {
+  #removeCorrupt(snapshot: Snapshot): QuorliteError {
     try {
       this.#remove(snapshot);
     } catch (error) {

@@ -51,7 +51,7 @@ export function synced(file: DiskFile): Wait {
 }
 
 /** Runs tasks one at a time. */
-export class Turnstile {
+export class TaskMutex {
   readonly #clock: Clock;
   readonly #waiting: SyncDone[] = [];
   #busy = false;

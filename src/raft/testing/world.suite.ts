@@ -9,7 +9,7 @@ import { Member, emptyImage } from './member.suite.ts';
 import { Oracle } from './oracle.suite.ts';
 
 /** The cluster size, features and faults of a randomized run. */
-export interface Weather {
+export interface Scenario {
   readonly voters: number;
   /** Nodes outside the group at first. */
   readonly spares: number;
@@ -51,20 +51,20 @@ export class World {
   readonly members: Member[] = [];
   readonly oracle: Oracle = new Oracle();
   readonly #random: Sfc32;
-  readonly #weather: Weather;
+  readonly #scenario: Scenario;
   #wire: Message[] = [];
   readonly #cut = new Set<string>();
   #now = 0;
   #context = 0;
   #command = 0;
-  #calm = false;
+  #faultsEnded = false;
 
-  constructor(seed: number, weather: Weather) {
+  constructor(seed: number, scenario: Scenario) {
     this.#random = new Sfc32(seed, 17);
-    this.#weather = weather;
-    const total = weather.voters + weather.spares;
+    this.#scenario = scenario;
+    const total = scenario.voters + scenario.spares;
     const ids = Array.from({ length: total }, (_, at) => `n${at + 1}`);
-    const founders = configOf(ids.slice(0, weather.voters));
+    const founders = configOf(ids.slice(0, scenario.voters));
     const port = {
       send: (message: Message) => this.#send(message),
       onEffects: (member: Member, effects: Effects) => this.oracle.onEffects(member, effects),
@@ -79,9 +79,9 @@ export class World {
         failoverDelayMs: 4,
         appendBytesMax: this.#below(2) === 0 ? 60 : 10_000,
         windowMessages: 1 + this.#below(3),
-        leases: weather.leases,
+        leases: scenario.leases,
       };
-      const image = at < weather.voters ? emptyImage(founders) : emptyImage();
+      const image = at < scenario.voters ? emptyImage(founders) : emptyImage();
       const member = new Member(options, image, port, this.#now);
       member.autoIo = false;
       this.members.push(member);
@@ -161,7 +161,7 @@ export class World {
     if (!member.running) return;
     member.crash(this.#below(member.writes.length + 1));
     this.oracle.onCrash(member);
-    if (this.#weather.raw) return;
+    if (this.#scenario.raw) return;
     this.#dropConnections(member.id);
     for (const other of this.members) {
       if (!other.running || this.#below(2) === 0) continue;
@@ -173,10 +173,10 @@ export class World {
   revive(): void {
     const member = this.members.find(({ running }) => !running);
     if (member === undefined) return;
-    if (this.#weather.lossy && this.#below(2) === 0) this.#loseDisk(member);
+    if (this.#scenario.lossy && this.#below(2) === 0) this.#loseDisk(member);
     member.restart(this.#now, this.#below(member.applied + 1));
     member.drain();
-    if (this.#weather.raw) return;
+    if (this.#scenario.raw) return;
     for (const other of this.members) {
       if (other.running && other !== member) this.#connect(other, member);
     }
@@ -241,7 +241,7 @@ export class World {
 
   /** A connection breaks and comes back. */
   disconnect(): void {
-    if (this.#weather.raw) return;
+    if (this.#scenario.raw) return;
     const [left, right] = [this.#someone(), this.#someone()];
     if (left === right || !left.running || !right.running) return;
     const between = new Set([left.id, right.id]);
@@ -255,7 +255,7 @@ export class World {
 
   /** Ends all faults and runs the whole group for `ms`. */
   settle(ms: number): void {
-    this.#calm = true;
+    this.#faultsEnded = true;
     this.mend();
     for (const member of this.members) if (!member.running) this.revive();
     const end = this.#now + ms;
@@ -314,13 +314,13 @@ export class World {
     const member = this.#member(message.to);
     if (!member.running) return;
     member.raft.step(message, this.#now);
-    if (this.#below(8) > 0 || this.#calm) member.drain();
+    if (this.#below(8) > 0 || this.#faultsEnded) member.drain();
   }
 
   #send(message: Message): void {
     this.oracle.onSend(message, this.#member(message.from));
     // Drop the oldest message when the queue is full, so that heartbeats do not pile up.
-    if (this.#wire.length >= WIRE_MAX && !this.#calm) this.#wire.shift();
+    if (this.#wire.length >= WIRE_MAX && !this.#faultsEnded) this.#wire.shift();
     this.#wire.push(message);
   }
 

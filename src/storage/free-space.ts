@@ -11,7 +11,7 @@ const RESERVE_BYTES = 64 * MEBIBYTE;
  *
  * @throws {QuorliteError} `disk-full` if it does not
  */
-export function keepRoom(disk: Disk, path: string, bytes: number): void {
+export function checkFreeSpace(disk: Disk, path: string, bytes: number): void {
   const free = disk.freeBytes(path);
   if (free - bytes >= RESERVE_BYTES) return;
   const needed = Math.ceil((bytes + RESERVE_BYTES) / MEBIBYTE);
