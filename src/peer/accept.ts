@@ -5,6 +5,7 @@ import { NO_BYTES, encodeText } from '../base/bytes.ts';
 import type { Timer } from '../base/clock.ts';
 import type { Address } from '../base/ids.ts';
 import { listenError, malformedAddress } from '../base/listen-error.ts';
+import { hexadecimal } from '../base/prng.ts';
 import type { Accepted, TlsAcceptor } from '../tls/acceptor.ts';
 import { Connection, type ConnectionOwner } from './connection.ts';
 import {
@@ -182,6 +183,8 @@ class IncomingHandshake implements ConnectionOwner {
   #hello: Uint8Array = NO_BYTES;
   /** The peer's identity. Set when the welcome frame is sent, before the peer confirms. */
   #identity: Identity | null = null;
+  /** Whether the hello had a valid proof. */
+  #hasSecret = false;
 
   constructor(
     context: PeerContext,
@@ -233,12 +236,13 @@ class IncomingHandshake implements ConnectionOwner {
       return;
     }
     this.#hello = frame.payload;
+    const context = this.#context;
+    const identity = decodeHello(frame, this.#transcript, context.secret);
+    this.#hasSecret = typeof identity !== 'string';
     if (this.#problem !== null) {
       this.#refuse({ reason: `TLS: ${this.#problem}`, self: false });
       return;
     }
-    const context = this.#context;
-    const identity = decodeHello(frame, this.#transcript, context.secret);
     if (typeof identity === 'string') {
       this.#refuse({ reason: identity, self: false });
       return;
@@ -272,7 +276,9 @@ class IncomingHandshake implements ConnectionOwner {
 
   #refuse(refusal: Refusal): void {
     if (this.#transcript === null) return;
-    const { secret } = this.#context;
+    // With a real signature, any client could check guesses of the secret offline.
+    const isHidden = this.#context.secret !== null && !this.#hasSecret;
+    const secret = isHidden ? hexadecimal(this.#context.random, 32) : this.#context.secret;
     this.#closeWith(encodeRefusal(refusal, this.#hello, this.#transcript, secret), refusal.reason);
   }
 

@@ -11,7 +11,14 @@ import { QuorliteError } from '../base/errors.ts';
 import type { Address } from '../base/ids.ts';
 import { silentLogger } from '../base/logger.ts';
 import { Sfc32, below } from '../base/prng.ts';
-import { PROTOCOL_VERSION, WRONG_PORT_MESSAGE, encodePreamble } from './handshake.ts';
+import { FrameReader } from './frame.ts';
+import {
+  PROTOCOL_VERSION,
+  WRONG_PORT_MESSAGE,
+  decodeRefusal,
+  encodePreamble,
+  encodeSignal,
+} from './handshake.ts';
 import type { PeerLimits } from './limits.ts';
 import { Outbox } from './outbox.ts';
 import { proxied } from './proxy.suite.ts';
@@ -109,6 +116,27 @@ for (const [what, left, right, reason] of [
     assert.match(a.log.join(), reason);
   });
 }
+
+test('a client without the secret gets no signature to check guesses against', async () => {
+  await using nodes = new Stage(arena({ secret: 'weak' }));
+  const { address } = await nodes.start('a');
+  const nonce = new Uint8Array(16);
+  const dialler = encodePreamble({
+    version: PROTOCOL_VERSION,
+    channel: 'bulk',
+    secret: true,
+    nonce,
+  });
+  const socket = connect(Number(address.split(':')[1]), '127.0.0.1');
+  socket.write(Buffer.concat([dialler, encodeSignal(1)]));
+  const bytes = Buffer.concat(await socket.toArray());
+  const transcript = { dialler, acceptor: bytes.subarray(0, dialler.length) };
+  const reasons: unknown[] = [];
+  new FrameReader(1024).push(bytes.subarray(dialler.length), (frame) => {
+    return reasons.push(decodeRefusal(frame, new Uint8Array(), transcript, 'weak')?.reason) > 0;
+  });
+  assert.match(reasons.join(), /not have the cluster secret.*it says/);
+});
 
 test('a listener with another protocol or protocol version is reported', async () => {
   const later = encodePreamble({

@@ -15,7 +15,7 @@ export interface RecoveredGroup {
   readonly entries: Entry[];
   /** The highest index known to be committed; never beyond the last entry. */
   readonly commit: Index;
-  /** Why acknowledged entries may be missing (protocol.md 2.7), or null. */
+  /** Why acknowledged entries may be missing, or null. */
   readonly recovering: string | null;
 }
 

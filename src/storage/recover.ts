@@ -1,5 +1,5 @@
 /**
- * Journal recovery replays the frames and classifies any damage (protocol.md 2.6).
+ * Journal recovery replays the frames and classifies any damage.
  *
  * Each frame records the last frame that was durable when it was written. `durableSeq` is the
  * highest such value in any frame or in the meta file. A damaged or missing frame up to

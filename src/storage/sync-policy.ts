@@ -28,8 +28,8 @@ const PROBE_EVERY = 32;
 
 /**
  * Decides whether the next sync runs inline or in the background. On a fast disk, blocking is
- * cheaper than two thread switches. A slow disk would delay networking and elections (hotpath.md D,
- * E: background syncs gain 17 to 40% at 1 ms). The moving average provides hysteresis.
+ * cheaper than two thread switches. A slow disk would delay networking and elections (background
+ * syncs gain 17 to 40% at 1 ms). The moving average provides hysteresis.
  */
 export class SyncPolicy {
   readonly #mode: SyncMode;
