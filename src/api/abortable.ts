@@ -1,6 +1,8 @@
-/** What `begin` gives, or the reason of `signal` once it is aborted; what was begun goes on. */
+/**
+ * Returns the result of `begin`, or rejects when `signal` is aborted. The work is not cancelled.
+ */
 export function abortable<T>(begin: () => Promise<T>, signal: AbortSignal | null): Promise<T> {
-  // Hot: without an `async` of its own, which would be three more turns of the microtask queue.
+  // Hot path: making this function `async` would cost three more microtasks.
   return signal === null ? begin() : race(begin, signal);
 }
 

@@ -4,34 +4,34 @@ import type { BackupContent } from '../command/backup.ts';
 
 export { BACKUP_FORMATS, type BackupContent, type BackupFormat } from '../command/backup.ts';
 
-/** A backup, complete. */
+/** A backup request with all defaults filled in. */
 export interface BackupQuestion extends BackupContent {
-  /** `linearizable`: it has everything that was acknowledged; `none`: what the node has. */
+  /** `linearizable`: include every acknowledged write. `none`: use the node's local data. */
   readonly level: 'linearizable' | 'none';
-  /** Bounds the wait for that, not the backup. */
+  /** Limits the wait for the consistency level, not the duration of the backup. */
   readonly timeoutMs: number;
   readonly signal: AbortSignal | null;
 }
 
-/** A backup on its way, which fails later when the question is aborted. */
+/** A backup in progress. Its stream fails if the request is aborted. */
 export interface BackupAnswer {
-  /** The newest entry of the log that it has. */
+  /** Index of the newest log entry that the backup includes. */
   readonly index: number;
-  /** To be read or destroyed. */
+  /** The backup data. The caller must read or destroy this stream. */
   readonly pieces: Readable;
 }
 
-/** What a backup can be given. */
+/** Options for a backup. */
 export interface BackupOptions extends Partial<BackupContent> {
-  /** `none`: of what this node has, which may be old. Default: of everything acknowledged. */
+  /** `none`: back up this node's data, which may be stale. Default: all acknowledged writes. */
   readonly level?: 'linearizable' | 'none';
-  /** How long it may take until it begins. Default: that of the database. */
+  /** Maximum wait for the backup to start. Default: the database's timeout. */
   readonly timeoutMs?: number;
-  /** Ends it. */
+  /** Cancels the backup. */
   readonly signal?: AbortSignal;
 }
 
-/** The complete request. */
+/** Builds a backup request from `options`, filling in the defaults. */
 export function backupOf(options: BackupOptions, timeoutMs: number): BackupQuestion {
   return {
     format: options.format ?? 'binary',

@@ -13,40 +13,40 @@ import {
 import type { Port } from './port.ts';
 import type { Value } from './value.ts';
 
-/** What to follow of a database. */
+/** Options for subscribing to the changes of a database. */
 export interface ChangesOptions {
-  /** The `id` of the last transaction that is known. Default: those from now on. */
+  /** Resume after the transaction with this `id`. Default: report only new transactions. */
   readonly since?: string | undefined;
-  /** Default: all. */
+  /** Report changes to these tables only. Default: all tables. */
   readonly tables?: readonly string[] | undefined;
-  /** Ends it. */
+  /** Cancels the subscription. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** A question for the next changes. */
+/** A request for the next changes. */
 export interface ChangesQuestion {
-  /** The entry of the log after which they are wanted; null: those after now. */
+  /** Return the changes after this log index, or only new changes if null. */
   readonly after: number | null;
-  /** How long to wait for one. */
+  /** Maximum time to wait for a change. */
   readonly timeoutMs: number;
   readonly signal: AbortSignal | null;
 }
 
-/** What a transaction did to a row, or to the schema. */
+/** A change that a transaction made to a row or to the schema. */
 export type RowChange =
   | {
       readonly op: 'insert' | 'update' | 'delete';
       readonly table: string;
-      /** By column; missing: the row is new. */
+      /** The old values by column name. Absent for an insert. */
       readonly before?: Readonly<Record<string, Value>>;
-      /** By column; missing: the row is gone. */
+      /** The new values by column name. Absent for a delete. */
       readonly after?: Readonly<Record<string, Value>>;
     }
   | { readonly op: 'schema'; readonly sql: string };
 
 /** The changes of a transaction, in order. */
 export interface TransactionChanges {
-  /** To go on after it; null: this is a part of a large one, and more follows. */
+  /** Pass this as `since` to resume. Null if more parts of this large transaction follow. */
   readonly id: string | null;
   readonly time: Date;
   readonly changes: readonly RowChange[];
@@ -54,11 +54,11 @@ export interface TransactionChanges {
 
 const WAIT_MS = 5000;
 
-/** Without an answer of any node for so long it is given up. */
+/** The subscription fails if no node responds for this long. */
 const PATIENCE_MS = 60_000;
 const RETRY_MS = 200;
 
-/** After these errors another try can succeed. */
+/** Transient errors, after which a retry can succeed. */
 const PASSING: ReadonlySet<string> = new Set([
   'no-leader',
   'not-ready',
@@ -68,7 +68,7 @@ const PASSING: ReadonlySet<string> = new Set([
   'moved',
 ]);
 
-/** The transactions that change a database, one after the other, until `signal` is aborted. */
+/** Yields the transactions that change a database, in order, until `signal` is aborted. */
 export async function* follow(
   port: Pick<Port, 'changes'>,
   { since, tables = [], signal }: ChangesOptions,
@@ -88,7 +88,7 @@ export async function* follow(
   }
 }
 
-/** Null: it was aborted. @throws {QuorliteError} */
+/** Fetches the next changes, with retries. Returns null if aborted. @throws {QuorliteError} */
 async function nextPart(
   port: Pick<Port, 'changes'>,
   after: number | null,
@@ -109,7 +109,7 @@ async function nextPart(
   }
 }
 
-/** A transaction with objects for its rows. */
+/** Converts a transaction to its public form, in which rows are objects. */
 export function changesOf({ id, timeMs, changes }: ChangedTransaction): TransactionChanges {
   return { id, time: new Date(timeMs), changes: changes.map(rowChangeOf) };
 }

@@ -1,39 +1,39 @@
 /** A node of the cluster. */
 export interface ClusterMember {
   readonly id: string;
-  /** Where other nodes reach it; empty when it has never listened. */
+  /** The address that other nodes connect to. Empty if the node has never listened. */
   readonly address: string;
-  /** It takes part in decisions; otherwise it only follows, at first to catch up. */
+  /** Whether the node votes. A non-voter only replicates, for example while it catches up. */
   readonly voter: boolean;
   readonly leader: boolean;
   readonly reachable: boolean;
 }
 
-/** The nodes that keep the database. A node is added by starting it with `join`. */
+/** The nodes that store the database. To add a node, start it with `join`. */
 export interface Cluster {
   /**
-   * All nodes, as the one that is asked sees them.
+   * Returns all nodes, as seen by the node that handles the request.
    *
    * @example
    * const names = (await db.cluster.members()).map(({ id }) => id);
    */
   members(): Promise<readonly ClusterMember[]>;
   /**
-   * The leader; null when none is known.
+   * Returns the leader, or null if no leader is known.
    *
    * @example
    * const leader = await db.cluster.leader();
    */
   leader(): Promise<ClusterMember | null>;
   /**
-   * Takes a node out of the cluster for good.
+   * Removes a node from the cluster permanently.
    *
    * @example
    * await db.cluster.remove('n3');
    */
   remove(id: string): Promise<void>;
   /**
-   * Hands leadership to the node `to`, or to the best one; resolves when it has it.
+   * Transfers leadership to the node `to`, or to the best candidate, and waits for the transfer.
    *
    * @example
    * await db.cluster.transferLeadership();
@@ -41,7 +41,7 @@ export interface Cluster {
   transferLeadership(to?: string): Promise<void>;
 }
 
-/** A node as an application sees it; other layers call its address `peerAddress`. */
+/** Converts a node to its public form, in which `peerAddress` is called `address`. */
 export function memberOf({
   id,
   peerAddress,

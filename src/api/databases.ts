@@ -7,10 +7,10 @@ import type { DatabaseSettings } from '../command/database-settings.ts';
 /** A database of the cluster. */
 export interface DatabaseInfo {
   readonly name: string;
-  /** With another name or content it gets another one. */
+  /** The id changes when the database is renamed or its content is replaced. */
   readonly id: number;
   readonly settings: DatabaseSettings;
-  /** Its nodes, if it is on a chain. */
+  /** The nodes of the chain, if the database uses chain replication. */
   readonly chain?: ChainView;
 }
 
@@ -18,12 +18,12 @@ export interface DatabaseInfo {
 export type DatabaseSource = string | AsyncIterable<Uint8Array>;
 
 /**
- * The databases of the cluster, by name. `main` is always there. A name has 1 to 64 letters,
- * digits, and `_`, `-` or `.`.
+ * Manages the databases of the cluster. `main` always exists. A name consists of 1 to 64 letters,
+ * digits, `_`, `-` or `.`.
  */
 export interface Databases {
   /**
-   * All of them, in the order of their names.
+   * Returns all databases, sorted by name.
    *
    * @example
    * const names = (await db.databases.list()).map(({ name }) => name);
@@ -31,7 +31,7 @@ export interface Databases {
   list(): Promise<readonly DatabaseInfo[]>;
 
   /**
-   * Makes an empty one.
+   * Creates an empty database.
    *
    * @throws {QuorliteError} `name-taken`, or `invalid-request` when the name cannot be used
    *
@@ -43,10 +43,10 @@ export interface Databases {
   create(name: string, settings?: Partial<DatabaseSettings>): Promise<void>;
 
   /**
-   * Changes some of its settings, from the next request on, on every node. To change `protocol`,
-   * it copies the database, as `rename` does.
+   * Changes settings of a database on every node, effective from the next request. Changing
+   * `protocol` copies the database, as `rename` does.
    *
-   * @throws {QuorliteError} `unknown-database`, or `invalid-request` when it cannot be set so
+   * @throws {QuorliteError} `unknown-database`, or `invalid-request` if a setting is invalid
    *
    * @example
    * await db.databases.create('small');
@@ -55,8 +55,8 @@ export interface Databases {
   configure(name: string, change: Partial<DatabaseSettings>): Promise<void>;
 
   /**
-   * Gives one another name. Its content stays, but who uses the old name is refused from now on. It
-   * takes as long as `fork`.
+   * Renames a database. Later requests that use the old name are rejected. Renaming takes as long
+   * as `fork`.
    *
    * @throws {QuorliteError} `unknown-database`, `name-taken`, and others
    *
@@ -66,8 +66,7 @@ export interface Databases {
   rename(name: string, to: string): Promise<void>;
 
   /**
-   * Makes another database with the content that one has now. What is written to one of them later
-   * is not in the other.
+   * Creates an independent copy of a database. Later writes to one do not affect the other.
    *
    * @throws {QuorliteError} `unknown-database`, `name-taken`, and others
    *
@@ -78,11 +77,11 @@ export interface Databases {
   fork(name: string, to: string): Promise<void>;
 
   /**
-   * Puts a SQLite file in the place of a database, or makes one of it. Until all of it is there and
-   * checked, the old content is used.
+   * Replaces or creates a database from a SQLite file. Requests see the old content until the whole
+   * file has been received and verified.
    *
-   * @throws {QuorliteError} `invalid-request` when it is no such file, or damaged; `disk` when it
-   *   cannot be read
+   * @throws {QuorliteError} `invalid-request` if the file is corrupt or not a SQLite database;
+   *   `disk` if it cannot be read
    *
    * @example
    * await db.backup(`${folder}/monday.db`);
@@ -91,7 +90,7 @@ export interface Databases {
   load(name: string, source: DatabaseSource): Promise<void>;
 
   /**
-   * Removes one with all of its data.
+   * Deletes a database and all of its data.
    *
    * @throws {QuorliteError} `unknown-database`, and others
    *

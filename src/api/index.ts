@@ -1,4 +1,4 @@
-/** What applications use of this layer. */
+/** The public exports of the API layer. */
 
 export type { BackupOptions } from './backup.ts';
 export type { ChangesOptions, RowChange, TransactionChanges } from './changes.ts';

@@ -2,8 +2,8 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { Writable } from 'node:stream';
 
 /**
- * Bytes are synced this often. A sync of any other file on the same disk waits for bytes that are
- * not synced yet: 0.6 s for 600 MB.
+ * Bytes written between syncs. Unsynced data delays the sync of any other file on the same disk: by
+ * 0.6 s for 600 MB.
  */
 const SYNC_EVERY_BYTES = 16_777_216;
 

@@ -5,20 +5,20 @@ import { Sql } from './sql.ts';
 import { StatementError } from './statement-error.ts';
 import type { Bindings } from './value.ts';
 
-/** How a result is followed. */
+/** Options for a live query. */
 export interface LiveOptions {
-  /** Ends it. */
+  /** Stops the live query. */
   readonly signal?: AbortSignal;
-  /** Columns that tell rows apart. Default: `id`; without such a column all of them. */
+  /** Columns that identify a row. Default: `id`, or all columns if there is no `id` column. */
   readonly key?: readonly string[];
 }
 
-/** A port as the source of live queries. */
+/** Adapts a port so that live queries can read rows and changes from it. */
 export function sourceOf(port: Port): LiveSource<Bindings> {
   return {
     changes: (request) => port.changes({ ...request, signal: null }),
     read: async (sql, parameters, atLeastIndex): Promise<LiveRows> => {
-      // This is what has changed here, or on the node that told it.
+      // A local read is enough: `atLeastIndex` ensures that it includes the reported change.
       const options = { level: 'none', atLeastIndex } as const;
       const question = questionOf([new Sql(sql, parameters)], options, DEFAULTS);
       const { outcomes } = await port.query(question);

@@ -5,27 +5,27 @@ import type { Answer, Port, Question } from './port.ts';
 import { doneOf } from './result.ts';
 import { Sql } from './sql.ts';
 
-/** Begins a transaction that writes. */
+/** Begins a write transaction. */
 export const BEGIN: Statement = new Sql('BEGIN IMMEDIATE');
-/** Ends it. */
+/** Commits a transaction. */
 export const COMMIT: Statement = new Sql('COMMIT');
 
-/** Refused before anything was sent: the transaction is as it was. */
+/** Errors that reject a request before it runs, and so leave the transaction unchanged. */
 const HARMLESS: ReadonlySet<string> = new Set(['invalid-request', 'too-large']);
 
 /**
- * A transaction as the port knows it: one request after the other, each with the name that the last
- * answer gave it. It begins with the first one.
+ * An interactive transaction on a port. The first request begins it. Requests run one at a time,
+ * and each carries the transaction name from the previous response.
  */
 export class OpenTransaction {
-  /** Why it is lost: nothing of it happened, and it can be done again. Null: it is not. */
+  /** The error that aborted the transaction, or null. An aborted transaction is safe to retry. */
   lost: QuorliteError | null = null;
   readonly isReadOnly: boolean;
   readonly #port: Port;
   readonly #defaults: Defaults;
   #state: 'new' | 'open' | 'ended' = 'new';
   #name: string | null = null;
-  /** Settles when the last request has; never rejects. */
+  /** Resolves when the latest request has settled. Never rejects. */
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(port: Port, defaults: Defaults, isReadOnly: boolean) {
@@ -34,15 +34,15 @@ export class OpenTransaction {
     this.isReadOnly = isReadOnly;
   }
 
-  /** Nothing can be asked any more. */
+  /** Whether the transaction has ended and accepts no more statements. */
   get hasEnded(): boolean {
     return this.#state === 'ended';
   }
 
   /**
-   * Runs statements after those before them, up to the first that fails.
+   * Runs statements once earlier requests have finished, stopping at the first failure.
    *
-   * @throws {StatementError} of that one; the transaction is as it left it
+   * @throws {StatementError} for the failed statement; this method does not roll back
    * @throws {QuorliteError} `transaction-ended`
    */
   ask(statements: readonly Statement[], options: ReadOptions): Promise<Answer> {
@@ -51,21 +51,21 @@ export class OpenTransaction {
     return answer;
   }
 
-  /** Resolves when nothing is under way any more. */
+  /** Resolves when all pending requests have finished. */
   async idle(): Promise<void> {
     await this.#last;
   }
 
-  /** @throws {QuorliteError} `transaction-ended`, or `unknown-outcome` when it may have happened */
+  /** @throws {QuorliteError} `transaction-ended`, or `unknown-outcome` if it may have committed */
   async commit(): Promise<void> {
     await this.#last;
     if (this.lost !== null) throw this.lost;
-    // It may not have begun, or a statement has ended it.
+    // The name is null if the transaction never began or a statement has already ended it.
     if (this.#name === null || this.isReadOnly) this.abandon();
     else doneOf((await this.#send(this.#question([COMMIT], {}, false))).outcomes);
   }
 
-  /** Ends it; nothing of it happens. */
+  /** Rolls the transaction back without waiting for the result. */
   abandon(): void {
     if (this.#name !== null) this.#port.abandon(this.#name);
     this.#name = null;
@@ -90,7 +90,7 @@ export class OpenTransaction {
     mayStayOpen: boolean,
   ): Question {
     const question = questionOf(statements, options, this.#defaults);
-    // What is under way must end before anything else can be asked.
+    // No abort signal: a request must finish before the next one can be sent.
     return { ...question, signal: null, transaction: this.#name, mayStayOpen };
   }
 
@@ -114,7 +114,7 @@ export class OpenTransaction {
   }
 }
 
-/** The same statements, each executed only when the one before it was successful. */
+/** Adds conditions so that each statement runs only if the previous one succeeded. */
 export function untilError(statements: readonly Statement[]): readonly Statement[] {
   return statements.map((statement, at) =>
     at === 0 ? statement : { ...statement, condition: { kind: 'ok', step: at - 1 } },

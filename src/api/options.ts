@@ -2,16 +2,16 @@ import type { ReadLevel } from '../base/read-level.ts';
 import type { Statement } from '../command/command.ts';
 import type { Question } from './port.ts';
 
-/** How integers come back: as numbers, and as bigints beyond 2^53; or always as bigints. */
+/** How integers are returned: `number` uses bigints only beyond 2^53, `bigint` always does. */
 export type Integers = 'number' | 'bigint';
 
-/** What every call can be given. */
+/** Options that every call accepts. */
 export interface CallOptions {
-  /** How long it may take. Default: that of the database. */
+  /** Time limit for the call. Default: the value that the database was opened with. */
   readonly timeoutMs?: number;
-  /** Ends a read, or the wait for a write, which may happen nevertheless. */
+  /** Cancels a read, or stops waiting for a write. The write may still be committed. */
   readonly signal?: AbortSignal;
-  /** Default: that of the database. */
+  /** How integers are returned. Default: the value that the database was opened with. */
   readonly integers?: Integers;
   /**
    * `head`: a write to a chain returns once it is on the head's disk. It is lost if the head fails
@@ -20,29 +20,29 @@ export interface CallOptions {
   readonly acknowledge?: 'head' | 'tail';
 }
 
-/** What a read can be given besides. */
+/** Additional options for reads. */
 export interface ReadOptions extends CallOptions {
-  /** Default: that of the database. */
+  /** The read consistency level. Default: the value that the database was opened with. */
   readonly level?: ReadLevel;
-  /** Waits until the answer is as new as this entry of the log: `index` of a write, on any node. */
+  /** Waits until the node has applied this log index, such as the `index` of an earlier write. */
   readonly atLeastIndex?: number;
-  /** With level `none`: refuse when the node heard from a leader longer ago than this. */
+  /** With level `none`: fail if the node's last contact with a leader is older than this. */
   readonly maxStalenessMs?: number;
-  /** With level `none`: the answer lacks at most this many committed entries of the log. */
+  /** With level `none`: the result may be at most this many committed log entries behind. */
   readonly maxLag?: number;
 }
 
-/** What holds for every call that says nothing else. */
+/** Default options for calls that do not override them. */
 export interface Defaults {
   readonly timeoutMs: number;
   readonly integers: Integers;
   readonly level: ReadLevel;
 }
 
-/** Those of a database that was opened without any. */
+/** The defaults of a database that was opened without options. */
 export const DEFAULTS: Defaults = { timeoutMs: 30_000, integers: 'number', level: 'weak' };
 
-/** The complete request for `statements`, outside of transactions. */
+/** Builds the request that runs `statements` outside a transaction. */
 export function questionOf(
   statements: readonly Statement[],
   options: ReadOptions,

@@ -8,47 +8,47 @@ import type { Databases } from './databases.ts';
 import type { Users } from './users.ts';
 import type { Value } from './value.ts';
 
-/** A request, complete. */
+/** A request with all defaults filled in. */
 export interface Question {
   readonly statements: readonly Statement[];
-  /** All or nothing: the results end with the first error. Otherwise each stands by itself. */
+  /** If true, the first error rolls back all statements. Otherwise they are independent. */
   readonly isAtomic: boolean;
   readonly timeoutMs: number;
-  /** Every INTEGER as a bigint, not only those that are no exact numbers. */
+  /** Return every INTEGER as a bigint, even if a number could represent it exactly. */
   readonly bigints: boolean;
   readonly level: ReadLevel;
-  /** The answer must be as new as this entry of the log. */
+  /** The node must have applied this log index before it reads. */
   readonly atLeastIndex: number;
-  /** With level `none`: how long ago the node may have heard from a leader; 0: any time. */
+  /** With level `none`: maximum time since the last contact with a leader. 0 means no limit. */
   readonly maxStalenessMs: number;
   /** See `ReadOptions` and `CallOptions`. */
   readonly maxLag?: number | undefined;
   readonly acknowledge?: 'head' | 'tail' | undefined;
-  /** Ends a read early, and the wait for a write. */
+  /** Cancels a read, or stops waiting for a write. */
   readonly signal: AbortSignal | null;
-  /** The transaction that it goes on with, by the name in the last answer; null: none. */
+  /** Name of the transaction to continue, from the previous response, or null. */
   readonly transaction: string | null;
-  /** A transaction may be open at its end. */
+  /** Whether a transaction may remain open after this request. */
   readonly mayStayOpen: boolean;
 }
 
-/** What came of a statement. */
+/** The result of one statement. */
 export type Outcome =
   | {
       readonly kind: 'done';
       readonly columns: readonly string[];
-      /** As declared, for each column; empty for an expression. */
+      /** The declared type of each column. Empty for an expression. */
       readonly types: readonly string[];
-      /** Row after row, a value for each column. */
+      /** The values of all rows in one flat list, row by row. */
       readonly values: readonly Value[];
-      /** 0 when it changed nothing. */
+      /** 0 if the statement changed no rows. */
       readonly rowsAffected: number;
       readonly lastInsertRowid: number | bigint;
     }
-  /** `code` is SQLite's name of the error; null when it was not SQLite that ended the statement. */
+  /** `code` is SQLite's error name, or null if the error did not come from SQLite. */
   | { readonly kind: 'error'; readonly message: string; readonly code: string | null };
 
-/** What came of a statement whose condition did not hold. */
+/** The result of a statement that was skipped because its condition was false. */
 export const SKIPPED: Outcome = {
   kind: 'done',
   columns: [],
@@ -58,45 +58,45 @@ export const SKIPPED: Outcome = {
   lastInsertRowid: 0,
 };
 
-/** What came of a request. */
+/** The response to a request. */
 export interface Answer {
   readonly outcomes: readonly Outcome[];
-  /** The entry of the log that the answer includes; 0 when that is not known. */
+  /** The log index that the response reflects, or 0 if unknown. */
   readonly index: number;
-  /** The transaction that is open now; null: none. */
+  /** Name of the transaction that remains open, or null. */
   readonly transaction: string | null;
 }
 
 /**
- * Where a database is: in this process, or elsewhere. Requests reject with a `QuorliteError`;
- * errors of statements are outcomes.
+ * The interface to a local or remote database. A failed request rejects with a `QuorliteError`; a
+ * failed statement is reported as an `Outcome`.
  */
 export interface Port {
-  /** The newest entry of the log that an answer included. */
+  /** The highest log index seen in any response. */
   readonly index: number;
   /** Runs statements that may write. */
   execute(question: Question): Promise<Answer>;
   /**
-   * Runs statements that usually read, at the level they ask for; if one writes, all are executed.
-   * In a transaction that `query` began, which only reads, a write is an error.
+   * Runs statements at the requested read level. If any of them writes, all run as in `execute`. A
+   * transaction begun by `query` is read-only, so a write in it is an error.
    */
   query(question: Question): Promise<Answer>;
   /**
-   * Runs one statement that reads, and gives its rows piece by piece; the last one may be an error.
-   * No more than a few pieces exist at a time.
+   * Runs one read statement and yields its rows in chunks. The last item may be an error. Only a
+   * few chunks are in memory at a time.
    */
   stream(question: Question): AsyncIterable<Outcome>;
-  /** Begins a backup, which ends with an error when it is aborted later. */
+  /** Starts a backup. Its stream fails if the request is aborted later. */
   backup(question: BackupQuestion): Promise<BackupAnswer>;
-  /** The next rows that were changed, when there are some; without any when the time is over. */
+  /** Waits for the next row changes and returns them. The result is empty after a timeout. */
   changes(question: ChangesQuestion): Promise<HistoryPart>;
-  /** Ends a transaction that nobody goes on with; nothing of it happens. */
+  /** Rolls back a transaction that the caller will not continue. */
   abandon(transaction: string): void;
   readonly cluster: Cluster;
   readonly databases: Databases;
   readonly users: Users;
 
-  /** Another database of the cluster, until this port is closed. Its own `close` does nothing. */
+  /** Returns a port to another database, valid until this port closes. Its `close` is a no-op. */
   database(name: string): Port;
 
   close(): Promise<void>;

@@ -10,20 +10,20 @@ export interface Asked {
   readonly options: ReadOptions;
 }
 
-/** Runs the statement of `askedOf(how, given)`; all errors reject. */
+/** Runs the statement that `askedOf(how, given)` returns. Rejects on any error. */
 export type Ask = (how: Asked['how'], given: Given) => Promise<Result>;
 
-/** How every method is called: with a template, an `sql` value, or a text and its parameters. */
+/** Arguments of a query method: a tagged template, an `sql` value, or SQL text with parameters. */
 export type Given<Options = ReadOptions> =
   | readonly [strings: TemplateStringsArray, ...values: readonly TemplateValue[]]
   | readonly [statement: Sql, options?: Options]
   | readonly [text: string, parameters?: Bindings, options?: Options];
 
 /**
- * What can be asked of a database and of a transaction in it. Functions that take one of these work
+ * The query methods shared by databases and transactions. A function that takes a `Queries` works
  * with both.
  *
- * In a template each `${…}` is a parameter, so that no value can change the statement.
+ * In a template, each `${…}` is bound as a parameter, which prevents SQL injection.
  */
 export class Queries {
   readonly #ask: Ask;
@@ -35,8 +35,8 @@ export class Queries {
   /**
    * Runs a statement that writes.
    *
-   * @throws {StatementError} when SQLite refuses it: nothing of it happened
-   * @throws {QuorliteError} `unknown-outcome` when the leader was lost before it answered
+   * @throws {StatementError} if SQLite rejects the statement; nothing was changed
+   * @throws {QuorliteError} `unknown-outcome` if the leader was lost before it responded
    *
    * @example
    * const { lastInsertRowid } = await db.execute`INSERT INTO city (name) VALUES (${'Oslo'})`;
@@ -47,9 +47,9 @@ export class Queries {
   }
 
   /**
-   * The rows of a statement, usually a read. What writes, with RETURNING, is executed as such.
+   * Returns the rows of a statement. A write, such as one with RETURNING, runs as a normal write.
    *
-   * @throws {StatementError} when SQLite refuses it
+   * @throws {StatementError} if SQLite rejects the statement
    *
    * @example
    * interface City {
@@ -65,7 +65,7 @@ export class Queries {
   }
 
   /**
-   * The first row, or undefined when there is none.
+   * Returns the first row, or undefined if there are no rows.
    *
    * @throws {StatementError} when SQLite refuses the statement
    *
@@ -79,7 +79,7 @@ export class Queries {
 }
 
 /**
- * What a method was asked.
+ * Converts the arguments of a query method to a statement and its options.
  *
  * @throws {QuorliteError} `invalid-request` when a value cannot be stored
  */

@@ -27,7 +27,7 @@ test('statements are templates, sql values, or texts with parameters', async () 
   assert.equal(await db.get(byId, [9]), undefined);
 });
 
-test('execute() says what it changed, and gives the rows of RETURNING', async () => {
+test('execute() reports its changes and returns the rows of RETURNING', async () => {
   const { db } = await open();
   const result = await db.execute<{ id: number }>`
     INSERT INTO city (name) VALUES ('a'), ('b') RETURNING id`;
@@ -40,7 +40,7 @@ test('execute() says what it changed, and gives the rows of RETURNING', async ()
   assert.equal(db.index, 2);
 });
 
-test('a statement that fails rejects with the name of its error', async () => {
+test('a failed statement rejects with its SQLite error code', async () => {
   const { db } = await open();
   await assert.rejects(db.query`SELECT * FROM nowhere`, (error) => {
     assert(error instanceof StatementError);
@@ -50,7 +50,7 @@ test('a statement that fails rejects with the name of its error', async () => {
   });
 });
 
-test('batch() does all or nothing, and names the statement that failed', async () => {
+test('batch() is atomic and reports which statement failed', async () => {
   const { db } = await open();
   const insert = 'INSERT INTO city (name) VALUES (?)';
   const results = await db.batch([
@@ -67,7 +67,7 @@ test('batch() does all or nothing, and names the statement that failed', async (
   assert.deepEqual(await db.query`SELECT name FROM city`, [{ name: 'a' }]);
 });
 
-test('options of a call come before those of the database', async () => {
+test('call options override the database defaults', async () => {
   const { db, port } = await open();
   await db.query('SELECT 1');
   assert.equal(port.last?.level, 'weak');
@@ -76,7 +76,7 @@ test('options of a call come before those of the database', async () => {
   assert.deepEqual([level, atLeastIndex, timeoutMs, maxStalenessMs], ['none', 7, 5, 0]);
 });
 
-test('a signal ends the wait, and a call that has not begun does not begin', async () => {
+test('aborting stops the wait, and an already aborted call is not sent', async () => {
   const { db, port } = await open();
   const abort = new AbortController();
   const { promise: gate, resolve } = Promise.withResolvers<void>();

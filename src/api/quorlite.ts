@@ -26,29 +26,29 @@ import type { Bindings } from './value.ts';
 /** A statement of a batch: a text, a text with its parameters, or an `sql` value. */
 export type BatchStatement = string | readonly [text: string, parameters: Bindings] | Sql;
 
-/** How long a stream may take when nothing else is said: an hour. */
+/** The default time limit for a streamed read: one hour. */
 const STREAM_MS = 3_600_000;
 
-/** What a database is made of. */
+/** The internal components of a `Quorlite` instance. */
 export interface Parts {
   readonly port: Port;
   readonly defaults: Defaults;
 }
 
-/** The parts of `db`, for layers with another interface to it. */
+/** Returns the internals of `db`, for adapters that offer a different interface to it. */
 export let partsOf: (db: Quorlite) => Parts;
 
 /** A replicated SQLite database. */
 export class Quorlite extends Queries implements AsyncDisposable {
-  /** The nodes that keep the database. */
+  /** The nodes that store the database. */
   readonly cluster: Cluster;
-  /** All databases of the cluster: to make, rename, copy, load and drop them. */
+  /** Creates, renames, copies, loads and drops the databases of the cluster. */
   readonly databases: Databases;
-  /** Who may use the cluster, and for what. */
+  /** Manages the users of the cluster and their permissions. */
   readonly users: Users;
   readonly #port: Port;
   readonly #defaults: Defaults;
-  /** Null: nothing is followed. */
+  /** Null until the first live query starts. */
   #live: LiveQueries<Bindings> | null = null;
 
   static {
@@ -70,8 +70,9 @@ export class Quorlite extends Queries implements AsyncDisposable {
   }
 
   /**
-   * Another database of the cluster, with the options of this one. It can be used until this one is
-   * closed; to close it itself does nothing. Whether there is one is seen at the first call.
+   * Returns a handle to another database of the cluster, with the same options. The handle is valid
+   * until this database is closed, and its own `close` does nothing. If the database does not
+   * exist, the first call on the handle fails.
    *
    * @example
    * const shop = db.database('shop');
@@ -82,8 +83,8 @@ export class Quorlite extends Queries implements AsyncDisposable {
   }
 
   /**
-   * The newest entry of the log that an answer included: what was written here is seen on any node
-   * by a read that asks for it.
+   * The highest log index seen in any response. Pass it as `atLeastIndex` to read your own writes
+   * on any node.
    *
    * @example
    * await db.transaction(async (tx) => tx.execute`DELETE FROM city WHERE name = 'Atlantis'`);
@@ -94,9 +95,9 @@ export class Quorlite extends Queries implements AsyncDisposable {
   }
 
   /**
-   * Runs several statements at once: all of them happen, or none. It costs as much as one write.
+   * Runs several statements atomically, at the cost of a single write.
    *
-   * @throws {StatementError} of the first statement that failed
+   * @throws {StatementError} for the first statement that failed
    *
    * @example
    * await db.batch([
@@ -115,11 +116,11 @@ export class Quorlite extends Queries implements AsyncDisposable {
   }
 
   /**
-   * The rows of a read of any length, one after the other: only some of them are in memory. All are
-   * of one state of the database, which it keeps meanwhile. A read at the level `weak` or `strong`
-   * is a `linearizable` one, so that this node can answer it.
+   * Yields the rows of a query of any size, keeping only a few in memory. All rows come from one
+   * snapshot of the database. The levels `weak` and `strong` are treated as `linearizable`, so that
+   * this node can serve the read.
    *
-   * @throws {StatementError} when SQLite refuses the statement, or ends it later
+   * @throws {StatementError} if the statement fails, before or after the first row
    *
    * @example
    * let largest = 0;
@@ -140,11 +141,11 @@ export class Quorlite extends Queries implements AsyncDisposable {
   }
 
   /**
-   * Runs `run` in a transaction: commits when it resolves, and rolls back when it rejects. Other
-   * writes wait meanwhile, so nothing slow belongs into it.
+   * Runs `run` in a transaction: commits when it resolves, and rolls back when it rejects. The
+   * transaction blocks other writes, so avoid slow work in `run`.
    *
-   * @throws what `run` throws, or {QuorliteError} `transaction-ended` when the transaction was lost
-   *   and nothing of it happened; `unknown-outcome` when that happened during the commit
+   * @throws any error of `run`, or {QuorliteError} `transaction-ended` if the transaction was
+   *   aborted, or `unknown-outcome` if it is unknown whether the commit succeeded
    *
    * @example
    * await db.transaction(async (tx) => {
@@ -157,11 +158,11 @@ export class Quorlite extends Queries implements AsyncDisposable {
   }
 
   /**
-   * Writes the database as of one moment to a new file, which any SQLite opens, or as SQL with the
-   * format `sql`. Nobody waits for it, and it takes little memory, however large the database is.
+   * Writes a consistent snapshot to a new SQLite file, or to a SQL dump with the format `sql`. The
+   * backup does not block other requests and uses little memory at any database size.
    *
-   * @throws {QuorliteError} `disk` when there is a file already, or it cannot be written; then
-   *   nothing is left
+   * @throws {QuorliteError} `disk` if the file already exists or cannot be written; no partial file
+   *   remains
    *
    * @example
    * const { index, bytes } = await db.backup(`${folder}/monday.db`);
@@ -174,11 +175,11 @@ export class Quorlite extends Queries implements AsyncDisposable {
   }
 
   /**
-   * The rows that are changed, transaction by transaction, from now on or since a transaction that
-   * is known. The database has to keep them: `databases.configure('main', { changes: true })`. This
-   * goes on when a node is lost, and every change comes once.
+   * Yields row changes, one transaction at a time, starting now or after the transaction `since`.
+   * Enable change capture first: `databases.configure('main', { changes: true })`. The stream
+   * survives the loss of a node and delivers each change once.
    *
-   * @throws {QuorliteError} `not-kept` when they are not kept, or not any more
+   * @throws {QuorliteError} `not-kept` if change capture is off or the changes have expired
    *
    * @example
    * for await (const { id, changes } of db.changes({ tables: ['city'], signal })) {
@@ -192,13 +193,13 @@ export class Quorlite extends Queries implements AsyncDisposable {
   }
 
   /**
-   * Calls `onChange` with the rows of a read, then with those that are added, changed or removed.
-   * The read runs again only when a table has changed that it reads. Rows are told apart by the
-   * columns `key`, by default `id`. The database has to keep its changes, as for `changes`.
+   * Calls `onChange` with the rows of a query, and then with rows that are added, changed or
+   * removed. The query runs again only when one of its tables changes. The `key` columns (default
+   * `id`) identify a row. Change capture must be enabled, as for `changes`.
    *
    * Resolves when `signal` is aborted.
    *
-   * @throws {StatementError} when SQLite refuses the statement, also later
+   * @throws {StatementError} if the first or any later run of the query fails
    *
    * @example
    * await db.live('SELECT id, name FROM city', [], ({ added }) => console.log(added), { signal });
@@ -222,7 +223,7 @@ export class Quorlite extends Queries implements AsyncDisposable {
   }
 
   /**
-   * Ends what is under way and gives everything back. `await using` does it by itself.
+   * Ends pending requests and releases all resources. `await using` calls this automatically.
    *
    * @example
    * const db = await open({ directory: './data' });

@@ -3,30 +3,30 @@ import { randomUUID } from 'node:crypto';
 import { QuorliteError } from '../base/errors.ts';
 import type { RequestKey } from '../command/request-key.ts';
 
-/** A client as nodes know it, and its requests that may be sent again. */
+/** A client's identity, and its requests that may still be retried. */
 interface Name {
   readonly client: string;
   readonly since: number;
   /** The number of the next request. */
   next: number;
-  /** Numbers of those under way, smallest first. */
+  /** Numbers of the pending requests, in ascending order. */
   readonly open: Set<number>;
 }
 
 /**
- * Names the requests of a client, so that each is executed once however often it is sent. Nodes
- * keep the reply to a request until the client says that it has it.
+ * Assigns idempotency keys to a client's requests, so that a retried request is executed only once.
+ * Nodes keep each response until the client confirms that it has received it.
  */
 export class RequestNames {
   readonly #newestIndex: () => Promise<number>;
   #name = newName(0);
 
-  /** `newestIndex` gives an entry of the log that is committed by now. */
+  /** `newestIndex` returns the index of a recently committed log entry. */
   constructor(newestIndex: () => Promise<number>) {
     this.#newestIndex = newestIndex;
   }
 
-  /** Has `send` send a request with a key. A client that nodes have forgotten gets a new name. */
+  /** Calls `send` with a new key. Retries under a new client name if the old one has expired. */
   async send<T>(send: (key: RequestKey) => Promise<T>): Promise<T> {
     for (;;) {
       const name = this.#name;
@@ -38,7 +38,8 @@ export class RequestNames {
         return await send({ client, number, received, since, digest: '' });
       } catch (error) {
         if (!(error instanceof QuorliteError && error.code === 'forgotten')) throw error;
-        // It was not executed. A name is new when it was chosen after all that are forgotten.
+        // The request did not run. Nodes accept a new name only if its `since` index is more recent
+        // than the expired clients.
         const index = await this.#newestIndex();
         if (name === this.#name) this.#name = newName(index);
       } finally {
@@ -48,7 +49,7 @@ export class RequestNames {
   }
 }
 
-/** Every entry of the log has the name: 60 random bits are enough. */
+/** Creates a client name. It is stored in every log entry, so it has only 60 random bits. */
 function newName(since: number): Name {
   return { client: randomUUID().slice(0, 18), since, next: 0, open: new Set() };
 }

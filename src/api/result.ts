@@ -2,28 +2,29 @@ import type { Answer, Outcome } from './port.ts';
 import { StatementError } from './statement-error.ts';
 import type { Value } from './value.ts';
 
-/** A row when no type was given: its values by the names of the columns. */
+/** The default row type: values by column name. */
 export type AnyRow = Record<string, Value>;
 
-/** What a statement did. */
+/** The result of a statement. */
 export interface Result<Row = AnyRow> {
-  /** Of a read, or of RETURNING. Of several columns with one name the last one counts. */
+  /** Rows of a query or of RETURNING. If columns share a name, the last one wins. */
   readonly rows: Row[];
-  /** Rows that were inserted, changed or deleted; what triggers did does not count. */
+  /** Number of rows inserted, updated or deleted, excluding changes made by triggers. */
   readonly rowsAffected: number;
   /** The rowid of the last INSERT; a bigint where a number would not be exact. */
   readonly lastInsertRowid: number | bigint;
-  /** The entry of the log that this includes, for `atLeastIndex`; 0 when that is not known. */
+  /** The log index that this result reflects, for use as `atLeastIndex`. 0 if unknown. */
   readonly index: number;
 }
 
-/** What a successful statement did, as the port gives it. */
+/** The result of a successful statement, as the port returns it. */
 export type Done = Extract<Outcome, { kind: 'done' }>;
 
 /**
- * What each statement did, without the `before` ones that were put before those of the application.
+ * Returns the statement results, except the first `before`, which belong to internal statements
+ * such as BEGIN.
  *
- * @throws {StatementError} of the first one that failed, whichever it is
+ * @throws {StatementError} for the first failed statement, even an internal one
  */
 export function doneOf(outcomes: readonly Outcome[], before = 0): readonly Done[] {
   const done = outcomes.map((outcome, at) => {
@@ -34,9 +35,9 @@ export function doneOf(outcomes: readonly Outcome[], before = 0): readonly Done[
 }
 
 /**
- * The result of each statement.
+ * Returns the result of each statement.
  *
- * @throws {StatementError} of the first one that failed
+ * @throws {StatementError} for the first statement that failed
  */
 export function resultsOf({ outcomes, index }: Answer): Result[] {
   return doneOf(outcomes).map((done) => {

@@ -6,19 +6,19 @@ import type { BackupQuestion } from './backup.ts';
 import type { Port } from './port.ts';
 import { saveFile } from './save-file.ts';
 
-/** A backup that is complete. */
+/** A completed backup. */
 export interface SavedBackup {
-  /** The newest entry of the log that it has. */
+  /** Index of the newest log entry that the backup includes. */
   readonly index: number;
-  /** Of the file; 0 when it is none. */
+  /** The file size, or 0 if the backup was written to a stream. */
   readonly bytes: number;
 }
 
 /**
- * Makes a backup. A file with the path `target` is there when it is complete, and durable; one that
- * was there before is replaced. Another target stays open.
+ * Writes a backup to `target`. If `target` is a path, the file is created or replaced atomically
+ * and synced to disk. If it is a stream, it is left open.
  *
- * @throws {QuorliteError} `disk` when it cannot be written, and others; no file is left then
+ * @throws {QuorliteError} `disk` if writing fails, and others; no partial file remains
  */
 export async function saveBackup(
   port: Pick<Port, 'backup'>,

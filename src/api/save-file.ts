@@ -6,12 +6,12 @@ import { pipeline } from 'node:stream/promises';
 
 import { LargeFile } from './large-file.ts';
 
-/** What an unfinished file has after its name, when its process has died. */
+/** Matches the suffix of a temporary file that a crashed process left behind. */
 export const UNFINISHED: RegExp = /\.[0-9a-f-]{36}\.tmp$/;
 
 /**
- * Writes a file that is there when it is complete, and durable; one that was there before is
- * replaced. Gives its length. Nothing is left when it fails.
+ * Creates or replaces a file atomically, syncs it to disk, and returns its size. Removes the
+ * temporary file on failure.
  */
 export async function saveFile(
   file: string,

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { Sql, sql, type TemplateValue } from './sql.ts';
 import type { Parameter } from './value.ts';
 
-test('sql makes a parameter of every value, as SQLite stores it', () => {
+test('sql binds every value as a parameter of the matching SQLite type', () => {
   const blob = Uint8Array.of(1);
   const values = [1, 1.5, 2n, 'a', true, false, null, blob, 2 ** 60] as const;
   const [a, b, c, d, e, f, g, h, i] = values;
@@ -13,7 +13,7 @@ test('sql makes a parameter of every value, as SQLite stores it', () => {
   assert.deepEqual(positional, [1n, 1.5, 2n, 'a', 1n, 0n, null, blob, 2 ** 60]);
 });
 
-test('sql puts parts into their places, with their parameters in order', () => {
+test('sql inlines nested fragments and keeps their parameters in order', () => {
   const inner = sql`b = ${2} OR ${sql`c = ${3}`}`;
   const { sql: text, positional } = sql`SELECT ${1} WHERE ${inner} AND d = ${4}${sql``}`;
   assert.equal(text, 'SELECT ?  WHERE b = ?  OR c = ?  AND d = ? ');
@@ -42,7 +42,7 @@ test('a statement takes named values with or without their prefix', () => {
   ]);
 });
 
-test('a value that SQLite cannot store is refused, with what to do instead', () => {
+test('a value that SQLite cannot store is rejected with advice', () => {
   const refuse = (value: unknown, message: RegExp): void => {
     const error = { code: 'invalid-request', message };
     assert.throws(() => new Sql('SELECT ?', [value as Parameter]), error);

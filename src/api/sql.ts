@@ -4,12 +4,12 @@ import { toStored } from '../command/to-stored.ts';
 import { StatementSplitter } from '../sql/splitter.ts';
 import type { Bindings, Parameter } from './value.ts';
 
-/** A statement with its parameters. Made by `sql`. */
+/** A statement with its parameters, created by the `sql` template tag. */
 export class Sql implements Statement {
   readonly sql: string;
-  /** For `?`, in order. */
+  /** Values for the `?` placeholders, in order. */
   readonly positional: readonly StoredValue[];
-  /** Names without their prefix. */
+  /** Named parameters, without the `:`, `@` or `$` prefix. */
   readonly named: readonly (readonly [name: string, value: StoredValue])[];
 
   /** @throws {QuorliteError} `invalid-request` when a value cannot be stored */
@@ -19,19 +19,19 @@ export class Sql implements Statement {
   }
 }
 
-/** What can stand in a template: a value, or a part of a statement. */
+/** A value or a SQL fragment that can be interpolated into a template. */
 export type TemplateValue = Parameter | Sql;
 
 const NONE: Sql['named'] = [];
 
-/** Templates are told by identity: the text of one is put together once. */
+/** Caches the SQL text of each template, keyed by the identity of its strings array. */
 const texts = new WeakMap<TemplateStringsArray, string>();
 
 /**
- * A statement, or a part of one, whose `${…}` are parameters and never text. Parts can stand in
- * other templates.
+ * Builds a statement or SQL fragment in which each `${…}` value is bound as a parameter. Fragments
+ * can be nested in other templates.
  *
- * @throws {QuorliteError} `invalid-request` when a value cannot be stored, or stands in quotes
+ * @throws {QuorliteError} `invalid-request` if a value cannot be stored or is inside quotes
  *
  * @example
  * const filter = onlyLarge ? sql`AND population > ${1_000_000}` : sql``;
@@ -51,7 +51,7 @@ export function sql(strings: TemplateStringsArray, ...values: readonly TemplateV
   return new Sql(joined, parameters);
 }
 
-/** With the blank, a digit behind it is an error and not the number of a parameter. */
+/** The space prevents a following digit from being read as a parameter number, as in `?1`. */
 const PLACE = '? ';
 
 function textOf(strings: TemplateStringsArray): string {
@@ -64,7 +64,7 @@ function textOf(strings: TemplateStringsArray): string {
   return text;
 }
 
-/** In quotes or comments a `?` is no parameter, and the values behind it would be mixed up. */
+/** Rejects a value inside quotes or a comment: its `?` would be ignored, shifting later values. */
 function refuseQuoted(strings: readonly string[]): void {
   const splitter = new StatementSplitter();
   for (const before of strings.slice(0, -1)) {
@@ -83,7 +83,7 @@ function isParameter(value: TemplateValue): value is Parameter {
   return !(value instanceof Sql);
 }
 
-/** The parameters of a statement, in order or by name, each as `store` makes it. */
+/** Converts positional or named parameters by applying `store` to each value. */
 export function bind<T>(
   given: readonly T[] | Readonly<Record<string, T>>,
   store: (value: T) => StoredValue,

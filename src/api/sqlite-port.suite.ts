@@ -6,21 +6,21 @@ import type { Condition, Statement } from '../command/command.ts';
 import { type Answer, type Outcome, type Port, type Question, SKIPPED } from './port.ts';
 import type { Value } from './value.ts';
 
-/** A database in memory behind the port, with transactions as a cluster gives them. */
+/** A `Port` backed by an in-memory database, with the transaction behavior of a cluster. */
 export class SqlitePort implements Port {
   index = 0;
   readonly cluster: Port['cluster'];
   readonly databases: Port['databases'];
   readonly users: Port['users'];
-  /** The texts of each request. */
+  /** The SQL texts of each request received. */
   readonly requests: string[][] = [];
-  /** What was asked last. */
+  /** The most recent request. */
   last: Question | null = null;
-  /** The next requests fail with these, one each; null: it does not. */
+  /** Errors to inject into the next requests, one each. Null lets a request succeed. */
   readonly failures: (QuorliteError | null)[] = [];
   /** A statement that always fails. */
   refused: string | null = null;
-  /** The next request waits for it. */
+  /** If set, the next request waits for this promise. */
   gate: Promise<unknown> | null = null;
   readonly #database = new DatabaseSync(':memory:', { readBigInts: true });
   #transaction: string | null = null;

@@ -1,10 +1,10 @@
 import { QuorliteError } from '../base/errors.ts';
 
-/** SQLite, or a limit, refused a statement. Nothing of it happened. */
+/** A statement failed in SQLite or exceeded a limit. It made no changes. */
 export class StatementError extends QuorliteError {
-  /** SQLite's name of the error, such as `SQLITE_CONSTRAINT_UNIQUE`; null: a limit of ours. */
+  /** SQLite's error name, such as `SQLITE_CONSTRAINT_UNIQUE`. Null for a quorlite limit. */
   readonly sqliteCode: string | null;
-  /** Which statement of a batch it was, from 0. */
+  /** Zero-based position of the failed statement in its batch. */
   readonly statement: number;
 
   constructor(message: string, sqliteCode: string | null, statement: number) {

@@ -9,14 +9,14 @@ import type { Databases } from './databases.ts';
 import type { Answer, Outcome, Port, Question } from './port.ts';
 import type { Users } from './users.ts';
 
-/** Of the texts in a span; the conventions have 255 characters for the summary. */
+/** Length limits for span attributes. OpenTelemetry allows 255 characters for the summary. */
 const TEXT_LENGTH_MAX = 4096;
 const SUMMARY_LENGTH_MAX = 255;
 
-/** Strings, blobs and numbers; a name may end with digits. */
+/** Matches string, blob and number literals, but not digits at the end of an identifier. */
 const LITERALS = /'(?:[^']|'')*'?|(?<![\w$"])\d[\w.]*/g;
 
-/** `port` with a span for each request, when the application has OpenTelemetry. */
+/** Wraps `port` to record a span for each request, if the application uses OpenTelemetry. */
 export function traced(port: Port, database: string): Port {
   const tracer = loadTracer();
   return tracer === null ? port : new TracedPort(port, { tracer, database });
@@ -112,7 +112,7 @@ class TracedPort implements Port {
   }
 }
 
-/** What `pieces` does for each of them belongs to the span. */
+/** Wraps an iterable so that each of its steps runs in the context of `span`. */
 function within<T>(span: Span, pieces: AsyncIterable<T>): AsyncIterable<T> {
   const iterator = pieces[Symbol.asyncIterator]();
   return {
@@ -127,7 +127,7 @@ function operationOf({ sql }: Statement): string {
   return /^\s*([a-z]+)/i.exec(sql)?.[1]?.toUpperCase() ?? 'SQL';
 }
 
-/** Values stay out: those of parameters are not in the text, others are replaced. */
+/** Returns the SQL text for a span. In a statement without parameters, literals become `?`. */
 function textOf({ sql, positional, named }: Statement): string {
   const hasParameters = positional.length + named.length > 0;
   return hasParameters ? sql : sql.slice(0, TEXT_LENGTH_MAX).replaceAll(LITERALS, '?');

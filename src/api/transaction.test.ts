@@ -12,7 +12,7 @@ const OVER = { code: 'transaction-ended' };
 interface Opened {
   readonly db: Quorlite;
   readonly port: SqlitePort;
-  /** What is in the table. */
+  /** Returns the names stored in the test table. */
   names(): Promise<unknown[]>;
 }
 
@@ -66,13 +66,13 @@ test('transaction() rolls back and rejects with what its callback throws', async
   assert.deepEqual(await names(), []);
 });
 
-test('transaction() asks nothing when its callback does not', async () => {
+test('transaction() sends no request if the callback runs no statement', async () => {
   const { db, port } = await open();
   assert.equal(await db.transaction(() => Promise.resolve(7)), 7);
   assert.deepEqual(port.requests, []);
 });
 
-test('statements of a transaction run one after the other, waited for or not', async () => {
+test('statements of a transaction run in order, even if not awaited', async () => {
   const { db, port, names } = await open();
   await db.transaction(async (tx) => {
     void insert(tx, 'a');
@@ -83,7 +83,7 @@ test('statements of a transaction run one after the other, waited for or not', a
   assert.equal(port.requests[0]?.[0], 'BEGIN IMMEDIATE');
 });
 
-test('a statement that fails does not end the transaction when the callback goes on', async () => {
+test('a transaction continues if the callback catches a statement error', async () => {
   const { db, names } = await open();
   await db.transaction(async (tx) => {
     await assert.rejects(tx.execute`INSERT INTO nothing VALUES (1)`, { code: 'sql', statement: 0 });
@@ -93,7 +93,7 @@ test('a statement that fails does not end the transaction when the callback goes
   assert.deepEqual(await names(), ['a']);
 });
 
-test('a statement that nobody waited for and that fails rolls the transaction back', async () => {
+test('a failed statement that was not awaited rolls the transaction back', async () => {
   const { db, names } = await open();
   let late: Promise<unknown> = Promise.resolve();
   const result = db.transaction(async (tx) => {
@@ -106,7 +106,7 @@ test('a statement that nobody waited for and that fails rolls the transaction ba
   assert.deepEqual(await names(), []);
 });
 
-test('a part of a transaction can fail alone, and parts can have parts', async () => {
+test('nested transactions roll back independently, at any depth', async () => {
   const { db, names } = await open();
   await db.transaction(async (tx) => {
     await insert(tx, 'a');
@@ -121,7 +121,7 @@ test('a part of a transaction can fail alone, and parts can have parts', async (
   assert.deepEqual(await names(), ['a', 'd']);
 });
 
-test('a part that SQLite ends with the whole transaction rejects with the reason', async () => {
+test('a full rollback inside a nested transaction rejects with the original error', async () => {
   const { db, names } = await open();
   const result = db.transaction(async (tx) => {
     await insert(tx, 'a');
@@ -131,7 +131,7 @@ test('a part that SQLite ends with the whole transaction rejects with the reason
   assert.deepEqual(await names(), []);
 });
 
-test('a transaction refuses to be used beside its part, and after its end', async () => {
+test('a transaction cannot be used during a nested transaction or after it ends', async () => {
   const { db, names } = await open();
   let kept: Transaction | null = null;
   await db.transaction(async (tx) => {
@@ -150,7 +150,7 @@ test('a transaction refuses to be used beside its part, and after its end', asyn
   assert.deepEqual(await names(), ['a']);
 });
 
-test('a part that nobody waited for ends before the commit', async () => {
+test('a nested transaction that was not awaited finishes before the commit', async () => {
   const { db, names } = await open();
   await db.transaction((tx) => {
     void tx.transaction(async (inner) => {
@@ -162,7 +162,7 @@ test('a part that nobody waited for ends before the commit', async () => {
   assert.deepEqual(await names(), ['a', 'b']);
 });
 
-test('a lost transaction rejects with one error, whatever the callback makes of it', async () => {
+test('an aborted transaction rejects even if the callback catches the error', async () => {
   const { db, port, names } = await open();
   port.failures.push(null, new QuorliteError('unknown-outcome', 'the leader did not answer'));
   const result = db.transaction(async (tx) => {
@@ -192,7 +192,7 @@ test('retries runs the callback again when the transaction was lost, not otherwi
   await assert.rejects(failing, { code: 'sql' });
 });
 
-test('an unknown outcome of the commit stays one, and is not tried again', async () => {
+test('a commit with an unknown outcome is reported and not retried', async () => {
   const { db, port } = await open();
   port.failures.push(null, new QuorliteError('unknown-outcome', 'the leader did not answer'));
   let runs = 0;
@@ -207,7 +207,7 @@ test('an unknown outcome of the commit stays one, and is not tried again', async
   assert.equal(runs, 1);
 });
 
-test('a statement that ends the transaction leaves nothing to go on with', async () => {
+test('statements fail after an explicit ROLLBACK has ended the transaction', async () => {
   const { db, names } = await open();
   const result = db.transaction(async (tx) => {
     await insert(tx, 'a');
@@ -218,7 +218,7 @@ test('a statement that ends the transaction leaves nothing to go on with', async
   assert.deepEqual(await names(), []);
 });
 
-test('a signal ends the transaction, also while a statement is under way', async () => {
+test('a signal aborts the transaction, even while a statement is running', async () => {
   const { db, port, names } = await open();
   const abort = new AbortController();
   const reason = new Error('enough');

@@ -9,23 +9,23 @@ import { Sql } from './sql.ts';
 
 /** How a transaction is run. */
 export interface TransactionOptions {
-  /** It sees one state of the database and holds up nobody. Default false. */
+  /** A read-only transaction sees one snapshot and does not block writers. Default false. */
   readonly readOnly?: boolean;
   /**
-   * How often the callback is run again when the transaction was lost, as when the leader changes:
-   * nothing of it happened then. Default 0.
+   * How many times to run the callback again if the transaction is aborted, for example by a leader
+   * change. An aborted attempt changes nothing. Default 0.
    */
   readonly retries?: number;
-  /** Rolls back, unless the commit is under way already. */
+  /** Aborting rolls the transaction back, unless the commit has already started. */
   readonly signal?: AbortSignal;
 }
 
-/** What is to be done in a transaction. */
+/** The function to run in a transaction. */
 export type TransactionCallback<T> = (tx: Transaction) => Promise<T>;
 
 /**
- * A transaction, for the callback that it was made for. Its statements run one after the other,
- * also when nobody waits for each, and see what those before them did.
+ * A transaction, valid only inside its callback. Statements run in order, even if the caller does
+ * not await them, and each sees the effects of the earlier ones.
  */
 export class Transaction extends Queries {
   readonly #scope: Scope;
@@ -36,8 +36,8 @@ export class Transaction extends Queries {
   }
 
   /**
-   * A part that can fail alone: when `run` rejects, what it did is taken back, and the rest of the
-   * transaction goes on. Meanwhile only `run` may use the transaction.
+   * Runs `run` in a nested transaction (a savepoint). If `run` rejects, its changes are rolled back
+   * and the outer transaction continues. The outer one cannot be used until `run` settles.
    *
    * @example
    * await db.transaction(async (tx) => {
@@ -57,7 +57,7 @@ export class Transaction extends Queries {
 /**
  * Runs `run` in a transaction: commits when it resolves, rolls back when it rejects.
  *
- * @throws what `run` throws, or {QuorliteError} `transaction-ended` when the transaction was lost
+ * @throws any error of `run`, or {QuorliteError} `transaction-ended` if the transaction was aborted
  */
 export async function runTransaction<T>(
   run: TransactionCallback<T>,
@@ -88,9 +88,9 @@ class Scope {
   readonly #depth: number;
   readonly #signal: AbortSignal | null;
   #isOver = false;
-  /** The part that runs now; it never rejects. */
+  /** Resolves when the running nested transaction ends. Never rejects. */
   #part: Promise<unknown> | null = null;
-  /** Of a statement that the callback did not wait for. */
+  /** The error of a statement that the callback did not await. */
   #failure: Error | null = null;
 
   constructor(open: OpenTransaction, depth: number, signal: AbortSignal | null) {
@@ -112,7 +112,7 @@ class Scope {
     return resultsOf(answer)[0] as Result;
   }
 
-  /** Gives the transaction to `run`; when this settles, nothing is under way any more. */
+  /** Calls `run` with the transaction, then waits for all pending statements. */
   async run<T>(run: TransactionCallback<T>): Promise<T> {
     let value: T;
     try {
@@ -147,7 +147,7 @@ class Scope {
       await this.#control(`RELEASE part_${depth}`);
       return value;
     } catch (error) {
-      // When SQLite has ended the whole transaction there is no savepoint, and nothing goes on.
+      // Ignore errors: if SQLite rolled back the whole transaction, the savepoint is gone.
       await this.#control(`ROLLBACK TO part_${depth}`)
         .then(() => this.#control(`RELEASE part_${depth}`))
         .catch(() => {});
@@ -156,7 +156,7 @@ class Scope {
   }
 
   async #control(text: string): Promise<void> {
-    // There is nothing to take back.
+    // A read-only transaction has nothing to roll back, so it needs no savepoints.
     if (this.#open.isReadOnly) return;
     await this.#open.ask([new Sql(text)], {});
   }

@@ -4,8 +4,8 @@ import type { Permission } from '../access/permission.ts';
 export type { UserInfo };
 
 /**
- * What a user may do with a database: the permissions for all of it, or an object that can name
- * tables too.
+ * A user's rights on a database: a list of permissions for the whole database, or an object that
+ * can also grant permissions per table.
  */
 export type DatabaseRights =
   | readonly Permission[]
@@ -14,24 +14,24 @@ export type DatabaseRights =
       readonly tables?: Readonly<Record<string, readonly Permission[] | null>> | null;
     };
 
-/** What is said about a user. What is missing stays as it is, and null takes it away. */
+/** The editable fields of a user. An omitted field is unchanged, and null clears a field. */
 export interface UserFields {
-  /** Without one it can only use tokens. */
+  /** A user without a password can only authenticate with tokens. */
   readonly password?: string | null;
-  /** For every database, and for the cluster. */
+  /** Permissions that apply to every database and to the cluster. */
   readonly perms?: readonly Permission[] | null;
-  /** For single databases, by name. A list takes the place of all rights on that database. */
+  /** Rights per database name. A list replaces all existing rights on that database. */
   readonly databases?: Readonly<Record<string, DatabaseRights | null>> | null;
 }
 
 /**
- * The users of the cluster. From the first one on, every client has to log in; programs that have
- * the database in their process do not. `*` is everybody, also without a name. See
- * docs/security.md.
+ * Manages the users of the cluster. Once a user exists, network clients must authenticate; programs
+ * that embed the database need not. The user `*` stands for all clients, including anonymous ones.
+ * See docs/security.md.
  */
 export interface Users {
   /**
-   * All of them, in the order of their names.
+   * Returns all users, sorted by name.
    *
    * @example
    * const names = (await db.users.list()).map(({ username }) => username);
@@ -39,10 +39,10 @@ export interface Users {
   list(): Promise<readonly UserInfo[]>;
 
   /**
-   * Makes a user.
+   * Creates a user.
    *
-   * @throws {QuorliteError} `name-taken`; `invalid-request` when something is wrong with it, or
-   *   nobody could change users
+   * @throws {QuorliteError} `name-taken`; `invalid-request` if a field is invalid or no user would
+   *   be able to manage users
    *
    * @example
    * await db.users.add('app', { databases: { shop: ['query', 'execute'] } });
@@ -51,9 +51,9 @@ export interface Users {
   add(name: string, fields?: UserFields): Promise<UserInfo>;
 
   /**
-   * Changes what is named of a user, from the next request on; gives all that it may do now.
+   * Updates the given fields, effective from the next request, and returns the updated user.
    *
-   * @throws {QuorliteError} `invalid-request`, also when nobody could change users any more
+   * @throws {QuorliteError} `invalid-request`, for example if no user administrator would remain
    *
    * @example
    * await db.users.add('ann', { password: 'correct horse', perms: ['query'] });
@@ -63,9 +63,9 @@ export interface Users {
   set(name: string, change: UserFields): Promise<UserInfo>;
 
   /**
-   * Removes a user, whose tokens end with it.
+   * Removes a user and revokes the user's tokens.
    *
-   * @throws {QuorliteError} `invalid-request`, also when nobody could change users any more
+   * @throws {QuorliteError} `invalid-request`, for example if no user administrator would remain
    *
    * @example
    * await db.users.add('bob', { password: 'correct horse' });
@@ -74,9 +74,9 @@ export interface Users {
   remove(name: string): Promise<void>;
 
   /**
-   * Makes a token, which an application sends instead of a password. Nobody can read it again.
+   * Creates and returns a token to use instead of a password. It cannot be retrieved later.
    *
-   * @throws {QuorliteError} `name-taken` when the user has one of this name
+   * @throws {QuorliteError} `name-taken` if the user already has a token with this name
    *
    * @example
    * await db.users.add('report', { perms: ['query'] });
@@ -87,9 +87,9 @@ export interface Users {
   addToken(name: string, token: string): Promise<string>;
 
   /**
-   * Ends a token, by its name.
+   * Revokes the token with the given name.
    *
-   * @throws {QuorliteError} `invalid-request`, also when nobody could change users any more
+   * @throws {QuorliteError} `invalid-request`, for example if no user administrator would remain
    *
    * @example
    * await db.users.add('shop', { perms: ['query'] });
