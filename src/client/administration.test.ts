@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { portTo } from './connect.ts';
 import { FakeServer } from './fake-server.suite.ts';
 
-test('nodes(), status(), verify() read what the server shows', async () => {
+test('nodes(), status() and verify() parse the server responses', async () => {
   const node =
     '{"id":"n1","api_addr":"http://127.0.0.1:4001","addr":"127.0.0.1:4002","version":"0.1.0",' +
     '"voter":true,"reachable":true,"leader":true}';
@@ -37,7 +37,7 @@ test('nodes(), status(), verify() read what the server shows', async () => {
   assert.deepEqual(verification, { index: 9, nodes });
 });
 
-test('remove() and transferLeadership() say whom they mean', async () => {
+test('remove() and transferLeadership() send the node id', async () => {
   await using server = await FakeServer.start(() => ({ body: '' }));
   const url = server.url.replace('//', '//ann:s%40cret@');
   await using port = portTo({ nodes: [url], discover: false });

@@ -10,26 +10,26 @@ export interface NodeInfo {
   readonly voter: boolean;
   readonly reachable: boolean;
   readonly leader: boolean;
-  /** Why it is not reachable; empty when it is. */
+  /** Why the node is unreachable. Empty if it is reachable. */
   readonly error: string;
 }
 
-/** One node's content at a common index. */
+/** The hash of one node's database at the log index being compared. */
 export interface NodeHash {
   readonly id: string;
   readonly url: string;
-  /** Null when the node could not tell; then `error` says why. */
+  /** Null if the node could not provide a hash; `error` then holds the reason. */
   readonly hash: string | null;
   readonly error: string | null;
 }
 
-/** What `verify` found: the replicas are equal when all hashes are. */
+/** The result of `verify`. The replicas are identical if all hashes are equal. */
 export interface Verification {
   readonly index: number;
   readonly nodes: readonly NodeHash[];
 }
 
-/** What a node has removed, in rqlite's words. */
+/** The result of removing old snapshots, with rqlite's field names. */
 export interface Reaped {
   readonly snapshots_reaped: number;
   readonly wals_checkpointed: number;
@@ -38,13 +38,13 @@ export interface Reaped {
 /** How the content of the nodes is compared. */
 export interface VerifyOptions {
   readonly timeoutMs?: number;
-  /** Every node reads its whole database from the disk; else digests are compared, in no time. */
+  /** Make every node read its whole database from disk, instead of comparing existing digests. */
   readonly full?: boolean;
 }
 
 const TIMEOUT_MS = 30_000;
 
-/** What can be asked about the nodes of a cluster, and done with them. */
+/** Inspects and manages the nodes of a cluster. */
 export class Administration {
   readonly #send: Send;
 
@@ -52,29 +52,29 @@ export class Administration {
     this.#send = send;
   }
 
-  /** What the node asked is doing, as a JSON document. */
+  /** Returns the status of the responding node as a JSON document. */
   status(): Promise<unknown> {
     return this.get('/status');
   }
 
-  /** Any document of a node, such as `/debug/vars`. */
+  /** Fetches a JSON document from a node, such as `/debug/vars`. */
   get(target: string): Promise<unknown> {
     return this.#ask({ target });
   }
 
-  /** Has the node shorten its log, up to the newest `trailing` entries; null: as it is set up. */
+  /** Compacts the node's log, keeping `trailing` entries, or the configured number if null. */
   async snapshot(trailing: number | null): Promise<void> {
     const target = trailing === null ? '/snapshot' : `/snapshot?trailing_logs=${trailing}`;
     await this.#ask({ method: 'POST', target, isPatient: true });
   }
 
-  /** Has the node remove old snapshots; gives how many there were. */
+  /** Removes the node's old snapshots and returns how many were removed. */
   async reap(): Promise<Reaped> {
     const task = { method: 'POST', target: '/reap', isPatient: true } as const;
     return (await this.#ask(task)) as Reaped;
   }
 
-  /** All members, read replicas included, asked for their reachability. */
+  /** Returns all members, including read replicas, and whether each is reachable. */
   async nodes(): Promise<readonly NodeInfo[]> {
     const document = await this.#ask({ target: '/nodes?ver=2&nonvoters' });
     return (document as { readonly nodes: readonly NodeDocument[] }).nodes.map(toNode);
@@ -93,7 +93,7 @@ export class Administration {
     await this.#ask({ method: 'DELETE', target: '/remove', body: JSON.stringify({ id }) });
   }
 
-  /** Hands leadership to the node `to`, or to the best one; resolves when it happened. */
+  /** Transfers leadership to the node `to`, or to the best candidate, and waits for that. */
   async transferLeadership(to: string | null): Promise<void> {
     const body = to === null ? null : JSON.stringify({ id: to });
     await this.#ask({ method: 'POST', target: '/leader?wait', body });
@@ -106,7 +106,7 @@ export class Administration {
   }
 }
 
-/** A node as `/nodes` shows it, where what is empty is missing. */
+/** A node in the response of `/nodes`, which omits empty fields. */
 interface NodeDocument {
   readonly id: string;
   readonly api_addr?: string;

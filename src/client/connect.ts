@@ -4,28 +4,28 @@ import { traced } from '../api/traced-port.ts';
 import { HttpPort } from './http-port.ts';
 import { Sender, type SenderOptions } from './sender.ts';
 
-/** Where the cluster is, and what holds for every call that says nothing else. */
+/** The addresses of the cluster, and default options for calls. */
 export interface ConnectOptions extends Partial<Defaults>, Partial<SenderOptions> {
   /**
-   * `http://host:port`, `https://host:port` or `host:port` of one node or more; the others are
-   * found.
+   * One or more node addresses: `http://host:port`, `https://host:port` or `host:port`. The client
+   * discovers the remaining nodes.
    */
   readonly nodes: readonly string[];
   /** The name of the database. Default `main`. */
   readonly database?: string;
-  /** Asks the nodes for the other nodes. Default true. */
+  /** Whether to discover the other nodes of the cluster. Default true. */
   readonly discover?: boolean;
-  /** For the connection to one node. Default 2,000. */
+  /** Time limit for connecting to one node. Default 2,000. */
   readonly connectTimeoutMs?: number;
-  /** Connections to one node. Default 64. */
+  /** Maximum number of connections per node. Default 64. */
   readonly socketsMax?: number;
 }
 
 const SENDER_DEFAULTS = { discover: true, connectTimeoutMs: 2_000, socketsMax: 64 };
 
 /**
- * Connects to a cluster on other machines. Nothing is sent before the first call. Calls go to the
- * leader, and to another node when one does not answer; each write is executed once nevertheless.
+ * Connects to a remote cluster. Nothing is sent before the first call. Calls go to the leader and
+ * are retried on another node if there is no response. A retried write is executed only once.
  *
  * @throws {QuorliteError} `configuration` when an address of a node cannot be used
  *
@@ -35,7 +35,7 @@ const SENDER_DEFAULTS = { discover: true, connectTimeoutMs: 2_000, socketsMax: 6
  * const cities = await remote.query<{ name: string }>`SELECT name FROM city`;
  */
 export function connect(given: ConnectOptions): Quorlite {
-  // What is undefined, as a missing variable of the environment, has its default.
+  // Skip undefined options, such as those read from an unset environment variable.
   const defined = Object.entries(given).filter(([, value]) => value !== undefined);
   const options = { ...given, ...Object.fromEntries(defined) };
   const { timeoutMs, integers, level } = { ...DEFAULTS, ...options };
@@ -43,7 +43,7 @@ export function connect(given: ConnectOptions): Quorlite {
   return new Quorlite(port, { timeoutMs, integers, level });
 }
 
-/** What `connect` puts behind its interface. */
+/** Creates the HTTP port that `connect` uses. */
 export function portTo(options: ConnectOptions): HttpPort {
   const sender = new Sender({ ...SENDER_DEFAULTS, ...options });
   const close = (): void => {

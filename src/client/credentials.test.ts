@@ -9,12 +9,12 @@ import { type FakeAnswer, FakeServer, DONE, refusal, type Seen } from './fake-se
 const [authority, node] = ['authority', 'node'].map((name) =>
   readFileSync(path.join(import.meta.dirname, 'testdata', `${name}.pem`), 'utf8'),
 );
-/** The file of a node has its certificate and its key. */
+/** node.pem contains both the certificate and the key. */
 const TLS = { cert: node, key: node };
 const ANN = { user: 'ann', password: 's:3cret%' };
 const BASIC = `Basic ${Buffer.from('ann:s:3cret%').toString('base64')}`;
 
-/** Answers questions about the cluster with these nodes. */
+/** Returns a server script that lists `urls` in response to `/nodes`. */
 function nodesAre(urls: readonly string[]): (seen: Seen) => FakeAnswer {
   const nodes = urls.map((url, at) => ({ id: `n${at}`, api_addr: url }));
   return ({ target }) => (target.startsWith('/nodes') ? { body: JSON.stringify({ nodes }) } : DONE);
@@ -25,7 +25,7 @@ async function ask(options: ConnectOptions): Promise<void> {
   await db.query('SELECT 1');
 }
 
-test('connect() sends a user or a token, and an address has the last word', async () => {
+test('connect() sends a user or token, and URL credentials take precedence', async () => {
   await using server = await FakeServer.start(() => DONE);
   const { url } = server;
   await ask({ nodes: [url], ...ANN });
@@ -37,7 +37,7 @@ test('connect() sends a user or a token, and an address has the last word', asyn
   assert.deepEqual(sent, [BASIC, 'Bearer abc', bob, '']);
 });
 
-test('connect() gives credentials to other nodes of the cluster, but not without TLS', async () => {
+test('connect() sends HTTPS credentials to discovered nodes only over TLS', async () => {
   await using plain = await FakeServer.start(() => DONE);
   await using second = await FakeServer.start(() => DONE, TLS);
   await using first = await FakeServer.start(() => DONE, TLS);
@@ -50,7 +50,7 @@ test('connect() gives credentials to other nodes of the cluster, but not without
   });
   while (second.seen.length === 0) {
     await db.query('SELECT 1');
-    // From now on every answer sends the client on to the other nodes.
+    // After discovery, the first node rejects all requests so that the client fails over.
     const isKnown = first.seen.some(({ target }) => target.startsWith('/nodes'));
     if (isKnown) first.script = () => refusal(503, 'stopping', 'stopping');
   }
@@ -58,7 +58,7 @@ test('connect() gives credentials to other nodes of the cluster, but not without
   assert.deepEqual(plain.seen, []);
 });
 
-test('connect() talks to nodes whose authority it knows, or to anybody', async () => {
+test('connect() verifies the server certificate unless insecure is set', async () => {
   await using server = await FakeServer.start(() => DONE, TLS);
   await ask({ nodes: [server.address], tls: { ca: authority } });
   await ask({ nodes: [server.address], tls: { insecure: true } });
@@ -68,7 +68,7 @@ test('connect() talks to nodes whose authority it knows, or to anybody', async (
   assert.equal(server.seen.length, 2);
 });
 
-test('connect() shows its own certificate', async () => {
+test('connect() presents a client certificate', async () => {
   const strict = { ...TLS, ca: authority, requestCert: true, rejectUnauthorized: true };
   await using server = await FakeServer.start(() => DONE, strict);
   await ask({ nodes: [server.url], tls: { ...TLS, ca: authority } });
@@ -76,7 +76,7 @@ test('connect() shows its own certificate', async () => {
   assert.equal(server.seen.length, 1);
 });
 
-test('no error of the client has a password in it', async () => {
+test('client errors never contain the password', async () => {
   await using server = await FakeServer.start(() => refusal(401, 'Unauthorized'));
   const addresses = ['ftp://ann:s3cret@db1', 'http://ann:s3cret%@db1', 'http://ann:12/s3cret@db1'];
   for (const address of addresses) {
@@ -93,7 +93,7 @@ test('no error of the client has a password in it', async () => {
   });
 });
 
-test('connect() refuses credentials that contradict each other, and what is no certificate', () => {
+test('connect() rejects conflicting credentials and invalid certificates', () => {
   const refuses = (options: Partial<ConnectOptions>, message: RegExp): void => {
     assert.throws(() => connect({ nodes: ['db1:4001'], ...options }), message);
   };

@@ -3,31 +3,31 @@ import { createSecureContext } from 'node:tls';
 
 import { messageOf, QuorliteError } from '../base/errors.ts';
 
-/** Who a client is to the nodes. An address can also say it: `https://name:password@host:port`. */
+/** A client's credentials. They can also be given in a URL: `https://name:password@host:port`. */
 export interface Credentials {
   readonly user?: string | undefined;
   readonly password?: string | undefined;
-  /** Instead of a user: sent as `Authorization: Bearer`. */
+  /** An alternative to user and password, sent as `Authorization: Bearer`. */
   readonly token?: string | undefined;
 }
 
-/** How the nodes are known, and the client to them, over `https`. PEM texts. */
+/** TLS settings for `https` connections. Certificates and keys are PEM strings. */
 export interface TlsOptions {
-  /** Who signed the certificates of the nodes. Default: those that Node.js trusts. */
+  /** The CA that signed the nodes' certificates. Default: the CAs that Node.js trusts. */
   readonly ca?: string | undefined;
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
-  /** Talks to whoever answers, with any certificate. Default false. */
+  /** Skips verification of the server's certificate. Default false. */
   readonly insecure?: boolean | undefined;
 }
 
-/** What a field of HTTP can have. */
+/** Matches tokens that can be sent in an HTTP header. */
 const TOKEN = /^[\x21-\x7e]+$/;
 
 /**
- * The field `Authorization`; empty without credentials.
+ * Returns the value of the `Authorization` header, or an empty string without credentials.
  *
- * @throws {QuorliteError} `configuration`; no message has a password or a token in it
+ * @throws {QuorliteError} `configuration`; the message never contains a password or token
  */
 export function authorizationOf({ user = '', password = '', token }: Credentials): string {
   const refuse = (reason: string): never => {
@@ -46,7 +46,7 @@ export function authorizationOf({ user = '', password = '', token }: Credentials
 /** @throws {QuorliteError} `configuration` when a certificate or a key cannot be used */
 export function checkTls({ ca, cert, key }: TlsOptions): void {
   try {
-    // Without X509Certificate, Node.js takes a text that is no certificate without a word.
+    // Parse the CA explicitly, because `createSecureContext` silently accepts an invalid one.
     const authority = ca === undefined ? undefined : new X509Certificate(ca).toString();
     createSecureContext({ ca: authority, cert, key });
   } catch (cause) {

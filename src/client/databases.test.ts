@@ -9,7 +9,7 @@ async function* pieces(): AsyncGenerator<Uint8Array> {
   yield Buffer.from('two');
 }
 
-test('load() sends its bytes to the first node that is there, and only to that one', async () => {
+test('load() uploads only to the first reachable node', async () => {
   await using gone = await FakeServer.start(() => null);
   const { url } = gone;
   await gone[Symbol.asyncDispose]();
@@ -25,14 +25,14 @@ test('load() sends its bytes to the first node that is there, and only to that o
   assert.deepEqual(second.seen, []);
 });
 
-test('load() does not know what came of it when there is no answer', async () => {
+test('load() reports an unknown outcome if there is no response', async () => {
   await using server = await FakeServer.start(() => null);
   await using db = connect({ nodes: [server.url], discover: false });
   await assert.rejects(db.databases.load('shop', pieces()), { code: 'unknown-outcome' });
   assert.equal(server.seen.length, 1);
 });
 
-test('a change whose answer was lost is not blamed on the name', async () => {
+test('create() reports unknown-outcome, not name-taken, after a lost response', async () => {
   const taken = refusal(409, 'there is a database shop already', 'name-taken');
   await using server = await FakeServer.start((_, count) => (count === 1 ? null : taken));
   await using db = connect({ nodes: [server.url], discover: false });

@@ -4,10 +4,10 @@ import { type DatabaseInfo, type Databases, piecesOf } from '../api/databases.ts
 import type { Send, Task } from './sender.ts';
 
 const CHANGE_MS = 30_000;
-/** A copy of a database of any size is made, or arrives. */
+/** Time limit for copying or uploading a database, which can be of any size. */
 const COPY_MS = 86_400_000;
 
-/** The databases of a cluster, for applications. */
+/** Implements the `Databases` API over HTTP. */
 export function databasesOf(send: Send): Databases {
   const change = async (
     method: Task['method'],
@@ -16,7 +16,8 @@ export function databasesOf(send: Send): Databases {
     body: Task['body'] = null,
   ): Promise<void> => {
     const target = `/databases/${encodeURIComponent(name)}${action}`;
-    // Nodes know no keys here: with one, an error after a lost answer is an unknown outcome.
+    // This route ignores keys. The key only makes `send` report `unknown-outcome` if a retry fails
+    // after a lost response.
     const key = randomUUID();
     const isPatient = action.startsWith('/fork');
     const timeoutMs = isPatient ? COPY_MS : CHANGE_MS;
@@ -43,10 +44,10 @@ export function databasesOf(send: Send): Databases {
 }
 
 /**
- * Sends bytes of any number to a node, which does nothing before it has all of them. Gives its
- * answer.
+ * Streams data to a node and returns the response body. The node changes nothing until it has
+ * received all data.
  *
- * @throws what `pieces` throws, and {QuorliteError}
+ * @throws any error of `pieces`, or {QuorliteError}
  */
 export async function upload(
   send: Send,

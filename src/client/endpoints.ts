@@ -2,34 +2,34 @@ import { must } from '../base/assert.ts';
 import { QuorliteError } from '../base/errors.ts';
 import { authorizationOf, type Credentials } from './credentials.ts';
 
-/** A node, and what it is told about the client. */
+/** A node's address and the credentials to send to it. */
 export interface Endpoint {
-  /** Without credentials. */
+  /** The URL with user and password removed. */
   readonly url: URL;
-  /** The field `Authorization`; empty: none. */
+  /** The value of the `Authorization` header, or empty to send none. */
   readonly authorization: string;
 }
 
-/** Whether a node is worth asking. */
+/** An endpoint and its availability. */
 interface KnownEndpoint extends Endpoint {
-  /** Given by the user: it stays even when the cluster does not know it. */
+  /** True if the user configured this endpoint. Discovery never removes such endpoints. */
   readonly given: boolean;
-  /** Not asked before this time unless all others are down too. */
+  /** The node is skipped until this time, unless all other nodes are down too. */
   downUntilMs: number;
 }
 
-/** How long a node that could not be reached is passed over. */
+/** How long an unreachable node is skipped. */
 const DOWN_MS = 3_000;
 
-/** The nodes a client knows, and the one it sticks to. */
+/** The nodes that a client knows, and the one that it currently uses. */
 export class Endpoints {
   readonly #list: KnownEndpoint[];
   #current = 0;
 
   /**
-   * `scheme` is for addresses without one, `credentials` for those without a user.
+   * `scheme` and `credentials` are defaults for URLs that do not specify their own.
    *
-   * @throws {QuorliteError} `configuration` when a URL cannot be used or there is none
+   * @throws {QuorliteError} `configuration` if a URL is invalid or `urls` is empty
    */
   constructor(
     urls: readonly string[],
@@ -43,17 +43,17 @@ export class Endpoints {
     });
   }
 
-  /** Nodes known by now. */
+  /** The number of known nodes. */
   get size(): number {
     return this.#list.length;
   }
 
-  /** Base URLs of the nodes known by now. */
+  /** Base URLs of the known nodes. */
   get urls(): readonly string[] {
     return this.#list.map(({ url }) => baseOf(url));
   }
 
-  /** The node to ask now: the last good one, or the next that is not known to be down. */
+  /** Returns the current node, or the next available one if the current node is marked as down. */
   pick(nowMs: number): Endpoint {
     const count = this.#list.length;
     for (let step = 0; step < count; step++) {
@@ -64,7 +64,7 @@ export class Endpoints {
         return endpoint;
       }
     }
-    // All are down as far as is known: keep going round.
+    // All nodes are marked as down: try them round-robin.
     this.#current = (this.#current + 1) % count;
     return must(this.#list[this.#current], () => `endpoint ${this.#current} of ${count}`);
   }
@@ -74,19 +74,19 @@ export class Endpoints {
     return this.#list.find(({ url }) => baseOf(url) === base);
   }
 
-  /** `url` could not be reached, or will not serve for a while. */
+  /** Marks the node at `url` as down, so that it is skipped for a while. */
   pass(url: URL, nowMs: number): void {
     const endpoint = this.#list.find((known) => known.url === url);
     if (endpoint !== undefined) endpoint.downUntilMs = nowMs + DOWN_MS;
   }
 
-  /** `url` cannot do it now: ask the next one, without holding it against this one. */
+  /** Moves on from `url` to the next node, without marking `url` as down. */
   rotate(url: URL): void {
     if (this.#list[this.#current]?.url !== url) return;
     this.#current = (this.#current + 1) % this.#list.length;
   }
 
-  /** Sticks to the node that serves at `address` when it is known and not down. */
+  /** Switches to the node at `address`, if it is known and not marked as down. */
   prefer(address: string, nowMs: number): void {
     const at = this.#list.findIndex(({ url }) => url.host === address);
     const endpoint = this.#list[at];
@@ -94,9 +94,9 @@ export class Endpoints {
   }
 
   /**
-   * Takes over what the cluster says its nodes are; ones the user gave stay. Nodes of one cluster
-   * know the same users, so a node gets the credentials of those that speak as it does: what is
-   * for `https` never goes out over `http`.
+   * Replaces the discovered nodes with `urls` and keeps the configured ones. A new node inherits
+   * the credentials of a configured node with the same scheme, so credentials meant for `https` are
+   * never sent over `http`.
    */
   learn(urls: readonly string[]): void {
     const current = this.#list[this.#current];
@@ -126,7 +126,7 @@ function baseOf(url: URL): string {
 function parseUrl(text: string, scheme: string): Endpoint {
   const whole = text.includes('://') ? text : `${scheme}://${text}`;
   const url = URL.canParse(whole) ? new URL(whole) : null;
-  // A slash in a password ends the host, and the rest of it would be the path.
+  // An `@` in the path means that the password contains an unescaped slash.
   if (url === null || !/^https?:$/.test(url.protocol) || url.pathname.includes('@')) {
     throw unusable(text, 'it must be host:port or http://host:port');
   }
@@ -145,7 +145,7 @@ function withoutUser(url: URL): URL {
   return url;
 }
 
-/** What stands before an `@` is nobody's business. */
+/** Creates the error for an invalid address, hiding any credentials before the `@`. */
 function unusable(text: string, reason: string): QuorliteError {
   const address = text.replace(/^.*@/s, '…@');
   return new QuorliteError('configuration', `Cannot connect to ${address}: ${reason}`);

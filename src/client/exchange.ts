@@ -10,10 +10,10 @@ import { pipeline } from 'node:stream/promises';
 import { loadTracer } from '../trace/tracer.ts';
 import type { TlsOptions } from './credentials.ts';
 
-/** JSON, or bytes of any number, which can be sent once; null: none. */
+/** A request body: JSON text, a byte stream that can be sent only once, or null for no body. */
 export type Body = string | AsyncIterable<Uint8Array> | null;
 
-/** Whether it can be sent only once. */
+/** Returns whether the body is a stream, which cannot be resent. */
 export function isStream(body: Body): body is AsyncIterable<Uint8Array> {
   return body !== null && typeof body !== 'string';
 }
@@ -24,36 +24,36 @@ export interface ExchangeRequest {
   /** Path and query string. */
   readonly target: string;
   readonly body: Body;
-  /** Fields besides those that belong to the body. */
+  /** Headers other than `Content-Type` and `Content-Length`. */
   readonly headers: Readonly<Record<string, string>>;
-  /** The body of a success is handed on as it arrives, and `timeoutMs` ends with its head. */
+  /** Return a successful response as a stream. `timeoutMs` then applies only until its headers. */
   readonly streams: boolean;
-  /** For all of it, the connection included. */
+  /** Time limit for the whole request, including connecting. */
   readonly timeoutMs: number;
   readonly connectTimeoutMs: number;
   readonly signal: AbortSignal | null;
 }
 
-/** An HTTP answer, whatever it says. */
+/** An HTTP response with any status. */
 export interface Answer {
   readonly kind: 'answered';
   readonly status: number;
   /** Empty when the body is in `stream`. */
   readonly text: string;
-  /** Null unless the request asked for it and succeeded. It has to be read or destroyed. */
+  /** The body of a successful streaming request, else null. The caller must read or destroy it. */
   readonly stream: IncomingMessage | null;
-  /** The client address of the node that executed it; empty when that is not said. */
+  /** The API address of the node that executed the request. Empty if not reported. */
   readonly servedBy: string;
-  /** The entry of the log that it includes; 0 when that is not said. */
+  /** The log index that the response reflects. 0 if not reported. */
   readonly index: number;
   /** The server's `X-QUORLITE-ERROR`; empty when it sent none. */
   readonly error: string;
 }
 
 /**
- * What became of a request.
- * - `unsent`: no connection came about, so the node cannot have seen it.
- * - `lost`: it was sent and no (whole) answer came; the node may have done it.
+ * The outcome of a request: a response, or one of two failures.
+ * - `unsent`: connecting failed, so the node cannot have received the request.
+ * - `lost`: no complete response arrived, so the node may have executed the request.
  */
 export type ExchangeOutcome =
   | Answer
@@ -64,7 +64,7 @@ export class Connections {
   readonly #http: HttpAgent;
   readonly #https: HttpsAgent;
 
-  /** `socketsMax`: connections to one node. */
+  /** `socketsMax` is the maximum number of connections per node. */
   constructor(socketsMax: number, { ca, cert, key, insecure = false }: TlsOptions) {
     const options = { keepAlive: true, maxSockets: socketsMax, scheduling: 'lifo' } as const;
     this.#http = new HttpAgent(options);
@@ -91,7 +91,7 @@ export class Connections {
       clearTimeout(timer);
       signal?.removeEventListener('abort', abort);
       resolve(outcome);
-      // Nobody reads the rest of its body.
+      // Stop uploading: the server will not read the rest of the request body.
       if (!request.writableEnded) request.destroy();
     };
     const fail = (reason: Error): void => {
@@ -99,7 +99,7 @@ export class Connections {
     };
     request.on('socket', (socket) => {
       connected = !socket.connecting;
-      // A kept-alive socket is there already, and would collect a listener with each request.
+      // A reused socket is already connected. Adding listeners would leak one per request.
       if (connected) {
         sendBody(request, asked.body);
         return;
@@ -149,14 +149,14 @@ export class Connections {
   }
 }
 
-/** Once there is a connection: what cannot be read again is not lost before. */
+/** Sends the body. Call it only once connected, so a failed connect does not consume a stream. */
 function sendBody(request: ClientRequest, body: Body): void {
   if (!isStream(body)) {
     request.end(body ?? undefined);
     return;
   }
   pipeline(body, request).catch(() => {
-    // The request has the same error.
+    // The request's `error` listener reports this error.
   });
 }
 

@@ -16,14 +16,14 @@ export interface Seen {
 /** Answers one request; `null` kills the connection without an answer. */
 export type Script = (seen: Seen, count: number) => FakeAnswer | null | 'silence';
 
-/** What a fake server sends. */
+/** A response of the fake server. */
 export interface FakeAnswer {
   readonly status?: number;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body: string;
 }
 
-/** A server that does what a test says. */
+/** An HTTP server whose responses are scripted by the test. */
 export class FakeServer implements AsyncDisposable {
   readonly seen: Seen[] = [];
   script: Script;
@@ -31,7 +31,7 @@ export class FakeServer implements AsyncDisposable {
 
   readonly #scheme: 'http' | 'https';
 
-  /** With `tls` it speaks `https`. */
+  /** Serves HTTPS if `tls` is set. */
   constructor(script: Script, tls: ServerOptions | null = null) {
     this.script = script;
     this.#scheme = tls === null ? 'http' : 'https';
@@ -60,7 +60,7 @@ export class FakeServer implements AsyncDisposable {
     return `${this.#scheme}://${this.address}`;
   }
 
-  /** Requests that are not questions about the cluster. */
+  /** All requests received, except those for `/nodes`. */
   get data(): readonly Seen[] {
     return this.seen.filter(({ target }) => !target.startsWith('/nodes'));
   }
@@ -97,19 +97,19 @@ export class FakeServer implements AsyncDisposable {
   }
 }
 
-/** The answer to one statement, which gave no rows. */
+/** The response to one statement that returned no rows. */
 export const DONE: FakeAnswer = answerOf(
   '{"cols":[],"rows":[],"affected_row_count":1,"last_insert_rowid":"3"}',
 );
 
-/** An answer of Hrana with the result of one statement. */
+/** Builds a Hrana response with the result of one statement. */
 export function answerOf(result: string, headers: FakeAnswer['headers'] = {}): FakeAnswer {
   const batch = `{"step_results":[${result}],"step_errors":[null]}`;
   const response = `{"type":"ok","response":{"type":"batch","result":${batch}}}`;
   return { headers, body: `{"baton":null,"base_url":null,"results":[${response}]}` };
 }
 
-/** A server that says why not, with a code of ours or without. */
+/** Builds an error response, optionally with a quorlite error code. */
 export function refusal(status: number, body: string, code?: string): FakeAnswer {
   return {
     status,

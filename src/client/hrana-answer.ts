@@ -1,13 +1,13 @@
-/** Answers in libSQL's protocol Hrana, with what docs/hrana.md adds to it. */
+/** Parses responses of libSQL's Hrana protocol, with the extensions in docs/hrana.md. */
 
 import { type Outcome, SKIPPED } from '../api/port.ts';
 import type { Value } from '../api/value.ts';
 import { QuorliteError } from '../base/errors.ts';
 
-/** What came of a pipeline. */
+/** The result of a pipeline request. */
 export interface PipelineAnswer {
   readonly outcomes: readonly Outcome[];
-  /** The transaction that is open now; null: none. */
+  /** Identifies the transaction that remains open, or null if there is none. */
   readonly baton: string | null;
 }
 
@@ -58,10 +58,10 @@ const SQLITE = 'SQLite error: ';
 const NO_CHANGES: Changes = { affected_row_count: 0, last_insert_rowid: null };
 
 /**
- * Reads the answer to a batch.
+ * Parses the response to a batch.
  *
- * @throws {QuorliteError} `invalid-request` when the server did not take it; `wrong-version` when
- *   the answer is none
+ * @throws {QuorliteError} `invalid-request` if the server rejected the batch; `wrong-version` if
+ *   the response is not JSON
  */
 export function readPipeline(text: string, bigints: boolean): PipelineAnswer {
   const { baton, results } = parse(text) as {
@@ -80,7 +80,7 @@ export function readPipeline(text: string, bigints: boolean): PipelineAnswer {
   return { outcomes, baton };
 }
 
-/** Reads the answer to a cursor, whose second step is a read, line by line. */
+/** Parses a cursor response line by line, and extracts the rows of its second step, the query. */
 export class CursorReader {
   readonly #bigints: boolean;
   #step = 0;
@@ -91,7 +91,7 @@ export class CursorReader {
     this.#bigints = bigints;
   }
 
-  /** The rows of the next piece of the answer, or the error that ends them; null: neither. */
+  /** Parses the next chunk. Returns its rows or error, or null if it contains neither. */
   read(text: string): Outcome | null {
     const lines = (this.#rest + text).split('\n');
     this.#rest = lines.pop() ?? '';
@@ -109,7 +109,7 @@ export class CursorReader {
   }
 }
 
-/** The first one begins a transaction that only reads. */
+/** Position of the query in the batch. Step 0 begins a read-only transaction. */
 const READ_STEP = 1;
 
 function parse(text: string): unknown {
@@ -138,7 +138,7 @@ function outcomeOf(
 }
 
 function errorOf({ message, extended_code: code }: HranaError): Outcome {
-  // Other errors have no code, and no prefix.
+  // Only SQLite errors have a code and a message prefix.
   if (code === undefined) return { kind: 'error', message, code: null };
   return { kind: 'error', message: message.slice(SQLITE.length), code };
 }

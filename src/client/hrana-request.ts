@@ -1,13 +1,13 @@
-/** Requests in libSQL's protocol Hrana, with what docs/hrana.md adds to it. */
+/** Builds requests of libSQL's Hrana protocol, with the extensions in docs/hrana.md. */
 
 import type { Question } from '../api/port.ts';
 import type { Condition, Statement, Value } from '../command/command.ts';
 
-/** Begins a transaction that only reads. */
+/** Begins a read-only transaction. */
 const BEGIN_READ = '{"stmt":{"sql":"BEGIN TRANSACTION READONLY","want_rows":false}}';
 const END_READ = '{"stmt":{"sql":"COMMIT","want_rows":false}}';
 
-/** The body of `/v3/pipeline`; `beginsRead`: it has one step more, at the beginning. */
+/** Builds a `/v3/pipeline` body. `beginsRead` prepends a step that begins a read transaction. */
 export function pipelineOf(question: Question, beginsRead: boolean): string {
   const { statements, isAtomic, transaction, mayStayOpen } = question;
   const first = beginsRead ? [BEGIN_READ] : [];
@@ -17,7 +17,7 @@ export function pipelineOf(question: Question, beginsRead: boolean): string {
   return `{"baton":${JSON.stringify(transaction)},"requests":[${requests}]}`;
 }
 
-/** The body of `/v3/cursor` for a read, which is its second step. */
+/** Builds a `/v3/cursor` body that runs a query inside a read-only transaction. */
 export function cursorOf({ statements }: Question): string {
   const steps = [BEGIN_READ, ...statements.map((statement) => stepOf(statement, 1)), END_READ];
   return `{"batch":{"steps":[${steps.join(',')}]}}`;
@@ -28,7 +28,7 @@ export function closeOf(transaction: string): string {
   return JSON.stringify({ baton: transaction, requests: [{ type: 'close' }] });
 }
 
-/** `before`: so many steps come before the first statement. */
+/** Encodes a statement as a batch step. `before` is the number of prepended steps. */
 function stepOf({ sql, positional, named, condition }: Statement, before: number): string {
   const when = condition === undefined ? null : conditionOf(condition, before);
   let json = when === null ? '{' : `{"condition":${JSON.stringify(when)},`;
@@ -43,7 +43,7 @@ function stepOf({ sql, positional, named, condition }: Statement, before: number
   return `${json}}}`;
 }
 
-/** As Hrana has it. */
+/** Converts a condition to Hrana's format. */
 function conditionOf(condition: Condition, before: number): object {
   switch (condition.kind) {
     case 'ok':
@@ -78,9 +78,9 @@ function valueOf(value: Value): string {
 
 const NULL = '{"type":"null"}';
 
-/** JSON has no infinity, but its parsers take a number that is too large for one. */
+/** Encodes a REAL. JSON has no infinity, but parsers read `1e999` as infinity. */
 function floatOf(value: number): string {
-  // As SQLite stores it.
+  // SQLite also stores NaN as NULL.
   if (Number.isNaN(value)) return NULL;
   const digits = Number.isFinite(value) ? String(value) : value > 0 ? '1e999' : '-1e999';
   return `{"type":"float","value":${digits}}`;

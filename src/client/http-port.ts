@@ -20,26 +20,26 @@ import { closeOf, cursorOf, pipelineOf } from './hrana-request.ts';
 import type { Send, Sender, Task } from './sender.ts';
 import { usersOf } from './users.ts';
 
-/** One statement that never writes. All others have to happen once. */
+/** Matches a single read-only statement. Any other SQL needs an idempotency key. */
 const ONLY_READS = /^\s*(?:select|values|explain)\b[^;]*;?\s*$/i;
 
-/** The file is written whole before its first byte is sent. */
+/** Time limit for a vacuumed backup: the node writes the whole file before it responds. */
 const VACUUM_MS = 3_600_000;
 
-/** To end a transaction that its client has left. */
+/** Time limit for rolling back an abandoned transaction. */
 const ABANDON_MS = 5_000;
 
-/** For the answer to a question for changes, besides the wait. */
+/** Time allowed for a response to a changes request, on top of the long-poll wait. */
 const CHANGES_MS = 10_000;
 
-/** Which database of a cluster, and what is closed with it. */
+/** The database that a port uses, and the function to call when the port closes. */
 export interface HttpPortOptions {
-  /** Null: the one that requests without a name are for. */
+  /** The database name, or null for the default database. */
   readonly name: string | null;
   readonly close: () => void;
 }
 
-/** A database on other machines, over HTTP. */
+/** Access to a remote database over HTTP. */
 export class HttpPort implements Port, AsyncDisposable {
   index = 0;
   readonly cluster: Cluster;
@@ -66,12 +66,12 @@ export class HttpPort implements Port, AsyncDisposable {
     return new HttpPort(this.#sender, { name, close: () => {} });
   }
 
-  /** Base URLs of the nodes known by now. */
+  /** Base URLs of the known nodes. */
   get nodes(): readonly string[] {
     return this.#sender.nodes;
   }
 
-  /** Learns of all nodes, for `nodes`. */
+  /** Discovers all nodes of the cluster and updates `nodes`. */
   discover(): Promise<void> {
     return this.#sender.discover();
   }
@@ -82,9 +82,9 @@ export class HttpPort implements Port, AsyncDisposable {
   }
 
   /**
-   * Puts a SQLite file in the place of the database, or executes a script on it as a transaction.
+   * Replaces the database with a SQLite file, or runs a SQL script in one transaction.
    *
-   * @throws {QuorliteError} `sql` of the first statement that failed, `invalid-request`, and others
+   * @throws {QuorliteError} `sql` for the first failed statement, `invalid-request`, and others
    */
   async load(pieces: AsyncIterable<Uint8Array>): Promise<void> {
     const { results } = JSON.parse(await upload(this.#send, '/db/load', pieces)) as {
@@ -94,7 +94,7 @@ export class HttpPort implements Port, AsyncDisposable {
     if (error !== undefined) throw new QuorliteError('sql', `Cannot load the script: ${error}`);
   }
 
-  /** Puts a SQLite file in the place of the database of a cluster of one node. */
+  /** Replaces the database of a single-node cluster with a SQLite file. */
   async boot(pieces: AsyncIterable<Uint8Array>): Promise<void> {
     await upload(this.#send, '/boot', pieces);
   }
@@ -164,7 +164,7 @@ export class HttpPort implements Port, AsyncDisposable {
 
   abandon(transaction: string): void {
     const task = { method: 'POST', target: '/v3/pipeline', timeoutMs: ABANDON_MS } as const;
-    // If it fails, the limits of the transaction end it.
+    // If this request fails, the transaction eventually times out on the server.
     this.#send({ ...task, body: closeOf(transaction), signal: null }).catch(() => {});
   }
 
@@ -181,14 +181,14 @@ export class HttpPort implements Port, AsyncDisposable {
     const { transaction, mayStayOpen, bigints } = question;
     const beginsRead = more.key === undefined && mayStayOpen && transaction === null;
     const task = taskOf(question, '/v3/pipeline', pipelineOf(question, beginsRead));
-    // One node has the transaction. Its end is known to all.
+    // Only one node can continue an open transaction, but a commit can be retried on any node.
     const { text, index } = await this.#send({ ...task, ...more, isPatient: mayStayOpen });
     if (index > this.index) this.index = index;
     const { outcomes, baton } = readPipeline(text, bigints);
     return { outcomes: beginsRead ? outcomes.slice(1) : outcomes, index, transaction: baton };
   }
 
-  /** An entry that is committed now. */
+  /** Returns the index of a recently committed log entry, using a linearizable read. */
   async #newestIndex(question: Question): Promise<number> {
     const statements = [{ sql: 'SELECT 1', positional: [], named: [] }];
     const alone = { isAtomic: false, transaction: null, mayStayOpen: false };
@@ -197,7 +197,7 @@ export class HttpPort implements Port, AsyncDisposable {
   }
 }
 
-/** Every request can name its database. */
+/** Returns a `Send` that adds the database name to every request. */
 function sendTo(name: string, sender: Sender): Send {
   const database = `db=${encodeURIComponent(name)}`;
   return (task) => {
@@ -228,7 +228,7 @@ function backupTarget(question: BackupQuestion): string {
   return `/db/backup?fmt=${format}&timeout=${timeoutMs}ms${names.join('')}${chosen}`;
 }
 
-/** @throws {QuorliteError} when the node does not send all of it */
+/** Yields the chunks of a backup. @throws {QuorliteError} if the transfer is interrupted */
 async function* wholeOf(pieces: AsyncIterable<Uint8Array> | []): AsyncGenerator<Uint8Array> {
   try {
     yield* pieces;

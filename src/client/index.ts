@@ -1,4 +1,4 @@
-/** quorlite as a client of a cluster on other machines, with the interface of the library. */
+/** The client for a remote cluster. It has the same interface as the embedded library. */
 
 export * from '../api/index.ts';
 export { type ErrorCode, QuorliteError } from '../base/errors.ts';

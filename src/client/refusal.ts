@@ -1,7 +1,7 @@
 import { type ErrorCode, QuorliteError } from '../base/errors.ts';
 import type { Answer } from './exchange.ts';
 
-/** Whether a later try, or another node, may help. */
+/** For each error code, whether a retry may succeed, later or on another node. */
 const TRY_AGAIN: Readonly<Record<ErrorCode, boolean>> = {
   overloaded: true,
   'not-leader': true,
@@ -41,7 +41,7 @@ const TRY_AGAIN: Readonly<Record<ErrorCode, boolean>> = {
   configuration: false,
 };
 
-/** For answers without a code, as proxies and other servers send them. */
+/** Error codes by HTTP status, for responses without a quorlite code, such as a proxy's. */
 const STATUSES: Readonly<Record<number, ErrorCode>> = {
   400: 'invalid-request',
   401: 'unauthorized',
@@ -58,15 +58,15 @@ const STATUSES: Readonly<Record<number, ErrorCode>> = {
 const UNAUTHORIZED =
   'Not allowed: the node does not know this user and password, or this user may not do it';
 
-/** Whether trying again may help. What may have been done needs a key for that. */
+/** Returns whether a retry may succeed. Retrying a write safely needs an idempotency key. */
 export function mayTryAgain({ code }: QuorliteError): boolean {
   return TRY_AGAIN[code];
 }
 
-/** The error that an answer's status tells; null when it is a success. */
+/** Converts a failed response to an error. Returns null for a successful response. */
 export function refusalOf({ status, text, error }: Answer): QuorliteError | null {
   if (status >= 200 && status < 300) return null;
-  // A proxy may answer after the node got the request: then nobody can say what happened.
+  // A proxy can fail after forwarding the request, so other statuses mean an unknown outcome.
   const code = knownCode(error) ?? STATUSES[status] ?? 'unknown-outcome';
   if (status === 401 && error === '') return new QuorliteError(code, UNAUTHORIZED);
   return new QuorliteError(code, textOf(text) || `The server answered ${status}`);
@@ -76,7 +76,7 @@ function knownCode(name: string): ErrorCode | null {
   return Object.hasOwn(TRY_AGAIN, name) ? (name as ErrorCode) : null;
 }
 
-/** Hrana's errors are JSON, others a line. */
+/** Extracts the error message from a body: JSON for Hrana, plain text otherwise. */
 function textOf(body: string): string {
   try {
     return (JSON.parse(body) as { readonly message: string }).message;

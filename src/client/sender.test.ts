@@ -15,7 +15,7 @@ function clientOf(
   return connect({ nodes, discover: false, timeoutMs: 5_000, ...options });
 }
 
-/** An address where nobody listens. */
+/** Returns an address that refuses connections. */
 async function deadAddress(): Promise<string> {
   const server = createServer();
   server.listen(0, '127.0.0.1');
@@ -28,7 +28,7 @@ async function deadAddress(): Promise<string> {
 
 const WRITE = 'DELETE FROM a';
 
-test('a node that is not there is passed over, and the next one is kept', async () => {
+test('the client skips an unreachable node and keeps using the next one', async () => {
   await using server = await FakeServer.start(() => DONE);
   await using db = clientOf([await deadAddress(), server]);
   await db.query('SELECT 1');
@@ -37,7 +37,7 @@ test('a node that is not there is passed over, and the next one is kept', async 
   assert.equal(server.seen.length, 3);
 });
 
-test('a write whose answer is lost is sent again with its key, elsewhere', async () => {
+test('after a lost response, a write is retried on another node with the same key', async () => {
   await using killer = await FakeServer.start(() => null);
   await using other = await FakeServer.start(() => DONE);
   await using db = clientOf([killer, other]);
@@ -47,7 +47,7 @@ test('a write whose answer is lost is sent again with its key, elsewhere', async
   assert.deepEqual(keys, ['0:0:0', '0:0:0', '1:1:0']);
 });
 
-test('a write goes to another node when a proxy answers for one', async () => {
+test('a write is retried on another node after a proxy error', async () => {
   await using proxy = await FakeServer.start(() => refusal(502, 'bad gateway'));
   await using other = await FakeServer.start(() => DONE);
   await using db = clientOf([proxy, other]);
@@ -55,7 +55,7 @@ test('a write goes to another node when a proxy answers for one', async () => {
   assert.deepEqual([proxy.seen.length, other.seen.length], [1, 1]);
 });
 
-test('a read has no key, and is sent again; what may write has one', async () => {
+test('reads are retried without a key, and possible writes have a key', async () => {
   await using killer = await FakeServer.start(() => null);
   await using other = await FakeServer.start(() => DONE);
   await using db = clientOf([killer, other]);
@@ -68,7 +68,7 @@ test('a read has no key, and is sent again; what may write has one', async () =>
   );
 });
 
-test('keys tell which replies the client has', async () => {
+test('idempotency keys report which responses the client has received', async () => {
   await using server = await FakeServer.start((_seen, count) => (count === 1 ? 'silence' : DONE));
   await using db = clientOf([server], { timeoutMs: 60_000 });
   const abort = new AbortController();
@@ -78,7 +78,7 @@ test('keys tell which replies the client has', async () => {
   await db.execute(WRITE);
   abort.abort();
   await assert.rejects(first, { name: 'AbortError' });
-  // Nobody sends the first one again.
+  // The aborted first write is never retried, so later keys mark it as received.
   while (server.seen.at(-1)?.key.includes(':0:') === true) await db.execute(WRITE);
   assert.deepEqual(
     server.seen.slice(0, 3).map(({ key }) => key),
@@ -86,7 +86,7 @@ test('keys tell which replies the client has', async () => {
   );
 });
 
-test('a write is tried again as long as nothing was done', async () => {
+test('a write is retried after errors that mean it was not executed', async () => {
   const codes = ['no-leader', 'not-leader', 'overloaded', 'stopping', 'superseded', 'not-ready'];
   const script: Script = (_seen, count) => {
     const code = codes[count - 1];
@@ -98,7 +98,7 @@ test('a write is tried again as long as nothing was done', async () => {
   assert.equal(server.seen.length, codes.length + 1);
 });
 
-test('a refusal that another try does not change rejects at once', async () => {
+test('a permanent error rejects without a retry', async () => {
   const cases: readonly (readonly [answer: ReturnType<typeof refusal>, code: string])[] = [
     [refusal(400, '{"message":"no","code":"ARGS_INVALID"}'), 'invalid-request'],
     [refusal(413, 'too large', 'too-large'), 'too-large'],
@@ -116,7 +116,7 @@ test('a refusal that another try does not change rejects at once', async () => {
   }
 });
 
-test('after a lost answer no refusal means that nothing was done', async () => {
+test('an error after a lost response is reported as an unknown outcome', async () => {
   const lost: readonly ReturnType<Script>[] = [null, refusal(502, 'proxy')];
   for (const first of lost) {
     await using server = await FakeServer.start((_seen, count) =>
@@ -132,7 +132,7 @@ test('after a lost answer no refusal means that nothing was done', async () => {
   }
 });
 
-test('a client that was forgotten chooses a new name when its write is certainly new', async () => {
+test('an expired client retries under a new name only if its write never ran', async () => {
   const forgotten = refusal(409, 'who?', 'forgotten');
   const index = answerOf('{"cols":[],"rows":[]}', { 'X-QUORLITE-INDEX': '70' });
   const script: Script = ({ body, key }) => {
@@ -152,7 +152,7 @@ test('a client that was forgotten chooses a new name when its write is certainly
   await assert.rejects(other.execute(WRITE), { code: 'unknown-outcome' });
 });
 
-test('calls end at their deadline, with what kept them', async () => {
+test('calls fail at their deadline with the last error', async () => {
   await using leaderless = await FakeServer.start(() => refusal(503, 'no', 'no-leader'));
   await using silent = await FakeServer.start(() => 'silence');
   await using one = clientOf([leaderless], { timeoutMs: 200 });
@@ -165,7 +165,7 @@ test('calls end at their deadline, with what kept them', async () => {
   await assert.rejects(three.execute(WRITE), { code: 'no-leader' });
 });
 
-test('a signal ends a call, and close() all of them', async () => {
+test('a signal aborts one call, and close() aborts all calls', async () => {
   await using silent = await FakeServer.start(() => 'silence');
   await using db = clientOf([silent]);
   const abort = new AbortController();
@@ -181,7 +181,7 @@ test('a signal ends a call, and close() all of them', async () => {
   await assert.rejects(db.execute(WRITE), { code: 'stopping' });
 });
 
-test('the client learns the nodes, follows the leader, and finds another one', async () => {
+test('the client discovers nodes, prefers the leader, and fails over', async () => {
   let leader = '';
   const servers: FakeServer[] = [];
   const script: Script = ({ target }) => {
@@ -204,7 +204,7 @@ test('the client learns the nodes, follows the leader, and finds another one', a
   await third[Symbol.asyncDispose]();
 });
 
-test('a stream that breaks rejects after the rows that came', async () => {
+test('an interrupted stream yields the received rows and then rejects', async () => {
   const entries = ['{"baton":null}', '{"type":"step_begin","step":1,"cols":[{"name":"a"}]}'];
   const row = '{"type":"row","row":[{"type":"integer","value":"1"}]}';
   const body = `${[...entries, row].join('\n')}\n{"type":"ro`;

@@ -6,17 +6,17 @@ import { type Endpoint, Endpoints } from './endpoints.ts';
 import { type Answer, type Body, Connections, type ExchangeOutcome, isStream } from './exchange.ts';
 import { mayTryAgain, refusalOf } from './refusal.ts';
 
-/** How the nodes of a cluster are found and treated. */
+/** Options for discovering and connecting to the nodes of a cluster. */
 export interface SenderOptions extends Credentials {
-  /** `http://host:port`, `https://host:port` or `host:port` of one node or more. */
+  /** One or more node addresses: `http://host:port`, `https://host:port` or `host:port`. */
   readonly nodes: readonly string[];
-  /** Asks the nodes for the other nodes. */
+  /** Whether to discover the other nodes of the cluster. */
   readonly discover: boolean;
-  /** For the connection to one node. */
+  /** Time limit for connecting to one node. */
   readonly connectTimeoutMs: number;
-  /** Connections to one node. */
+  /** Maximum number of connections per node. */
   readonly socketsMax: number;
-  /** With it, an address without a scheme means `https`. */
+  /** If set, addresses without a scheme use `https`. */
   readonly tls?: TlsOptions | undefined;
 }
 
@@ -24,44 +24,44 @@ export interface SenderOptions extends Credentials {
 export interface Task {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
   readonly target: string;
-  /** Bytes of any number are sent to the first node that accepts a connection, and to no other. */
+  /** A streamed body goes to the first node that accepts a connection and is never resent. */
   readonly body: Body;
-  /** With all its tries. */
+  /** Time limit for the request, including all retries. */
   readonly timeoutMs: number;
   readonly signal: AbortSignal | null;
-  /** The `Idempotency-Key` of what must happen once; missing: it may happen several times. */
+  /** The `Idempotency-Key` header. Without it, the request may be executed more than once. */
   readonly key?: string;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Only this node can answer, however long that takes. */
+  /** Wait the full timeout for a slow node instead of trying another one. */
   readonly isPatient?: boolean;
   readonly streams?: boolean;
 }
 
-/** How requests are sent, also by those who add something to each. */
+/** A function that sends a request: `Sender.send` or a wrapper around it. */
 export type Send = (task: Task) => Promise<Answer>;
 
-/** After so long without an answer another node is asked; the next one has more time. */
+/** Time without a response before the next node is tried. Multiplied by the attempt number. */
 const SILENCE_MS = 10_000;
 
-/** A node that has used all the time of a request says so a little later. */
+/** Extra time after the deadline, so that the node's own timeout error can arrive. */
 const ANSWER_MS = 250;
 
-/** Pause after every node was tried in vain: long enough to be polite, short beside an election. */
+/** Initial backoff after all nodes have failed. It is short compared to an election. */
 const PAUSE_MS = 50;
 const PAUSE_MS_MAX = 500;
 
-/** The members of a cluster change seldom. */
+/** Interval between node discoveries. Cluster membership rarely changes. */
 const DISCOVER_EVERY_MS = 30_000;
 const DISCOVER_MS = 5_000;
 
-/** They say what came of a request, also when an earlier try got no answer. */
+/** Errors that give a definite outcome, even if an earlier attempt got no response. */
 const CERTAIN: ReadonlySet<string> = new Set(['already-done', 'transaction-ended']);
 
 const NODES = '/nodes?ver=2&nonvoters';
 
 /**
- * Sends a request to one node after the other until it is answered, or its time is over. Nothing
- * that must happen once happens twice: the nodes know its key.
+ * Sends a request to one node after another until it gets a response or times out. Nodes use the
+ * idempotency key to avoid executing a write twice.
  */
 export class Sender {
   readonly #options: SenderOptions;
@@ -80,12 +80,12 @@ export class Sender {
     this.#connections = new Connections(socketsMax, tls ?? {});
   }
 
-  /** Base URLs of the nodes known by now. */
+  /** Base URLs of the known nodes. */
   get nodes(): readonly string[] {
     return this.#endpoints.urls;
   }
 
-  /** Asks one node, by its base URL, and nobody else; null: the one that is asked first now. */
+  /** Sends one GET, without retries, to the base URL `node`, or to the current node if null. */
   ask(node: string | null, target: string, timeoutMs: number): Promise<ExchangeOutcome> {
     const known = node === null ? undefined : this.#endpoints.find(node);
     const task = { method: 'GET', target, body: null, signal: null, timeoutMs } as const;
@@ -95,10 +95,10 @@ export class Sender {
   }
 
   /**
-   * A successful answer.
+   * Sends a request, with retries, and returns the successful response.
    *
-   * @throws {QuorliteError} what the last node said; `unknown-outcome` when a try of something that
-   *   has a key got no answer, and no other try could tell what came of it
+   * @throws {QuorliteError} the last node's error; `unknown-outcome` if a request with a key got no
+   *   response and no retry could determine its outcome
    */
   async send(task: Task): Promise<Answer> {
     const deadline = performance.now() + task.timeoutMs;
@@ -126,7 +126,7 @@ export class Sender {
     }
   }
 
-  /** Asks a node for all of them. */
+  /** Fetches the member list from a node and updates the known endpoints. */
   async discover(): Promise<void> {
     const task = { method: 'GET', target: NODES, body: null, signal: null } as const;
     const { text } = await this.send({ ...task, timeoutMs: DISCOVER_MS });
@@ -134,7 +134,7 @@ export class Sender {
     this.#endpoints.learn(nodes.flatMap(({ api_addr: url }) => url ?? []));
   }
 
-  /** Closes the connections; what is under way rejects. */
+  /** Closes the connections. Pending requests reject. */
   close(): void {
     this.#isClosed = true;
     this.#connections.close();
@@ -160,7 +160,7 @@ export class Sender {
     });
   }
 
-  /** What kept a success away; notes what the outcome says about the node. */
+  /** Returns the error of an attempt, or null on success, and updates which node to use next. */
   #judge(outcome: ExchangeOutcome, url: URL): QuorliteError | null {
     const now = performance.now();
     if (outcome.kind !== 'answered') {
@@ -171,20 +171,20 @@ export class Sender {
     }
     const refusal = refusalOf(outcome);
     if (refusal === null) {
-      // What the leader has done need not be forwarded the next time.
+      // Use the node that executed the request next time, to avoid forwarding to the leader.
       this.#endpoints.prefer(outcome.servedBy, now);
       this.#discoverSoon();
     } else if (mayTryAgain(refusal)) this.#endpoints.rotate(url);
     return refusal;
   }
 
-  /** Asks for the members now and then, beside other requests. */
+  /** Refreshes the member list in the background, at most once per `DISCOVER_EVERY_MS`. */
   #discoverSoon(): void {
     const now = performance.now();
     if (!this.#options.discover || now - this.#discoveredAtMs < DISCOVER_EVERY_MS) return;
     this.#discoveredAtMs = now;
     this.discover().catch(() => {
-      // What is known still serves; the next request asks again.
+      // Keep using the known nodes. The next request retries the discovery.
       this.#discoveredAtMs = now - DISCOVER_EVERY_MS;
     });
   }

@@ -5,7 +5,7 @@ import type { Send, Task } from './sender.ts';
 
 const TIMEOUT_MS = 30_000;
 
-/** The users of a cluster, for applications. */
+/** Implements the `Users` API over HTTP. */
 export function usersOf(send: Send): Users {
   const ask = async (method: Task['method'], path: string, body: unknown): Promise<unknown> => {
     const { text } = await send({
@@ -14,7 +14,8 @@ export function usersOf(send: Send): Users {
       body: body === null ? null : JSON.stringify(body),
       signal: null,
       timeoutMs: TIMEOUT_MS,
-      // Nodes know no keys here: with one, an error after a lost answer is an unknown outcome.
+      // These routes ignore keys. The key only makes `send` report `unknown-outcome` if a retry
+      // fails after a lost response.
       ...(method === 'GET' ? {} : { key: randomUUID() }),
     });
     return text === '' ? null : JSON.parse(text);
