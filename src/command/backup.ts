@@ -1,26 +1,26 @@
 import { QuorliteError } from '../base/errors.ts';
 
 /**
- * What a backup is: `binary` a SQLite file in WAL mode, `delete` one that is not, `sql` the
- * statements that make the database. The names are rqlite's.
+ * The backup format, named as in rqlite: `binary` is a SQLite file in WAL mode, `delete` is a
+ * SQLite file in DELETE journal mode, and `sql` is a SQL dump.
  */
 export type BackupFormat = (typeof BACKUP_FORMATS)[number];
 
-/** All of them. */
+/** All backup formats. */
 export const BACKUP_FORMATS = ['binary', 'delete', 'sql'] as const;
 
-/** What a backup has, and how. */
+/** The content and format of a backup. */
 export interface BackupContent {
   readonly format: BackupFormat;
-  /** A file without unused space. */
+  /** Whether to remove free space from the file. */
   readonly vacuum: boolean;
   /** Compressed with gzip. */
   readonly compress: boolean;
-  /** With `sql`: only these, with their indexes and triggers; empty: all. */
+  /** With format `sql`: the tables to dump, with their indexes and triggers. Empty means all. */
   readonly tables: readonly string[];
 }
 
-/** @throws {QuorliteError} `invalid-request` when `content` cannot be had */
+/** @throws {QuorliteError} `invalid-request` if the backup options conflict */
 export function checkBackup({ format, vacuum, tables }: BackupContent): void {
   const isSql = format === 'sql';
   if (vacuum && isSql) throw refusal('invalid vacuum: a backup as SQL has no unused space');

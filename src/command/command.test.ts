@@ -12,7 +12,7 @@ import type { TableRights } from './table-rights.ts';
 const INT64_MIN = -(2n ** 63n);
 const INT64_MAX = 2n ** 63n - 1n;
 
-/** `fc.record` without objects that have no prototype, which `deepEqual` tells apart. */
+/** Like `fc.record`, but never creates null-prototype objects, which would fail `deepEqual`. */
 function plain<T>(model: { [Key in keyof T]: fc.Arbitrary<T[Key]> }): fc.Arbitrary<T> {
   return fc.record<T>(model, { noNullPrototype: true });
 }
@@ -76,7 +76,7 @@ function work(list: readonly Statement[]): Work {
   return { statements: list, transaction: false, rows: false, format: 1 };
 }
 
-test('decodeWork() gives back what encodeWork() was given', () => {
+test('decodeWork() reverses encodeWork()', () => {
   fc.assert(
     fc.property(works, (given) => {
       assert.deepEqual(decodeWork(encodeWork(given)), given);
@@ -84,7 +84,7 @@ test('decodeWork() gives back what encodeWork() was given', () => {
   );
 });
 
-test('decodeWork() never throws on bytes that are cut, changed or made up', () => {
+test('decodeWork() never throws on truncated, corrupted or random bytes', () => {
   fc.assert(
     fc.property(works, fc.nat(), fc.integer({ min: 0, max: 255 }), (given, at, byte) => {
       const bytes = encodeWork(given);
@@ -111,30 +111,30 @@ test('decodeWork() skips fields of a newer header, and refuses a newer version',
   assert.equal(decodeWork(new Uint8Array(0)), null);
 });
 
-test('decodeWork() does not believe a count that the bytes cannot hold', () => {
+test('decodeWork() rejects a count that exceeds the input size', () => {
   const header = [1, 5, 1, 0, 0, 0, 0];
   const huge = [0xff, 0xff, 0xff, 0xff, 0x7f];
   assert.equal(decodeWork(new Uint8Array([...header, ...huge])), null);
   assert.equal(decodeWork(new Uint8Array([...header, 0, ...huge])), null);
 });
 
-test('a byte order mark is a character like others', () => {
+test('encoding preserves a byte order mark', () => {
   const text = `\uFEFF${'é'.repeat(60)}`;
   const list = [{ sql: '\uFEFFSELECT ?', positional: [text, '\uFEFF'], named: [] }];
   assert.deepEqual(decodeWork(encodeWork(work(list)))?.statements, list);
 });
 
-test('encodeWork() names each text once', () => {
+test('encodeWork() stores each SQL text once', () => {
   const sql = 'INSERT INTO t(a, b) VALUES (?, ?)';
   const one: Statement = { sql, positional: [1n, 2n], named: [] };
   const two: Statement = { ...one, sql: 'DELETE FROM t' };
   const mixed = encodeWork(work([one, two, one, two])).length;
   const base = encodeWork(work([one, two])).length;
-  // Index, counts, and two values of two bytes each.
+  // Each repeated statement adds 6 bytes: text index, parameter count, and two 2-byte values.
   assert.equal(mixed - base, 2 * 6);
 });
 
-/** One of everything. */
+/** A request that contains every value type. */
 const GOLDEN: Work = {
   statements: [
     {
@@ -149,7 +149,7 @@ const GOLDEN: Work = {
   format: 257,
 };
 
-/** Of what older nodes must refuse. */
+/** A request with features that older nodes must reject. */
 const GOLDEN_CONDITIONS: Work = {
   ...GOLDEN,
   statements: [
@@ -175,7 +175,7 @@ const GOLDEN_CONDITIONS: Work = {
 
 const GOLDEN_RIGHTS: Work = { ...GOLDEN, rights: { reads: ['é', 'city'], writes: ['city'] } };
 
-test('work looks on the wire as it always did', () => {
+test('the wire format of a request matches the golden files', () => {
   for (const [name, work] of [
     ['work', GOLDEN],
     ['conditions', GOLDEN_CONDITIONS],
@@ -186,7 +186,7 @@ test('work looks on the wire as it always did', () => {
   }
 });
 
-test('only work that an older node must refuse has the newer version', () => {
+test('encodeWork() uses a newer version only if the request needs it', () => {
   const [begin, commit] = GOLDEN_CONDITIONS.statements;
   assert.ok(begin !== undefined && commit !== undefined);
   assert.equal(encodeWork(work([begin]))[0], 1);
@@ -196,14 +196,14 @@ test('only work that an older node must refuse has the newer version', () => {
   assert.equal(encodeWork({ ...work([begin]), rights: { reads: null, writes: [] } })[0], 3);
 });
 
-test('encodeWork() takes linear time for long texts that begin and end alike', () => {
+test('encodeWork() takes linear time for long texts with a common prefix', () => {
   const begin = 'a'.repeat(16_384);
   const sql = Array.from({ length: 1000 }, (_, at) => `${begin}${1000 + at}`);
   const statements = sql.map((text) => ({ sql: text, positional: [], named: [] }));
   const work = { statements, transaction: false, rows: false, format: 1 };
   const before = process.threadCpuUsage();
   const bytes = encodeWork(work);
-  // It took 6 s. Processor time does not depend on what else the machine runs.
+  // The quadratic version took 6 s. Measure CPU time, which does not depend on machine load.
   const { user, system } = process.threadCpuUsage(before);
   assert((user + system) / 1000 < 1500);
   assert.deepEqual(decodeWork(bytes), work);

@@ -9,33 +9,36 @@ export type Value = null | bigint | number | string | Uint8Array;
 /** One SQL statement with its parameters. */
 export interface Statement {
   readonly sql: string;
-  /** For `?` and `?NNN`, in order. */
+  /** Values for the `?` and `?NNN` placeholders, in order. */
   readonly positional: readonly Value[];
-  /** For `:name`, `@name` and `$name`; names without their prefix. */
+  /** Values for `:name`, `@name` and `$name`. The names omit the prefix. */
   readonly named: readonly (readonly [name: string, value: Value])[];
-  /** Whether it is executed, by what came of those before; missing: always. */
+  /** If present, the statement runs only when this condition is true. */
   readonly condition?: Condition;
 }
 
-/** A condition on the statements before, by their place from 0. A skipped one is neither. */
+/**
+ * A condition on earlier statements, identified by zero-based position. A skipped statement counts
+ * as neither `ok` nor `error`.
+ */
 export type Condition =
   | { readonly kind: 'ok' | 'error'; readonly step: number }
   | { readonly kind: 'not'; readonly condition: Condition }
   | { readonly kind: 'and' | 'or'; readonly conditions: readonly Condition[] }
-  /** No transaction is open. */
+  /** True if no transaction is open. */
   | { readonly kind: 'autocommit' };
 
-/** What a client asks to be executed. */
+/** The statements of a client request, with their execution options. */
 export interface Work {
   readonly statements: readonly Statement[];
-  /** All or nothing, stopping at the first error; otherwise each statement stands by itself. */
+  /** If true, the first error rolls back all statements. Otherwise they are independent. */
   readonly transaction: boolean;
-  /** Statements that read return their rows; otherwise they answer like a write. */
+  /** Whether queries return their rows. If false, their results look like those of writes. */
   readonly rows: boolean;
   /** Statements are prepared and described, and not executed. */
   readonly describes?: boolean;
   /** Form of the results, from `formatToNumber`; the lowest byte is the protocol. */
   readonly format: number;
-  /** What the client may use of the database; missing: all of it. */
+  /** The tables that the client may access. Absent if access is unrestricted. */
   readonly rights?: TableRights;
 }

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { checkSettings, DEFAULT_SETTINGS } from './database-settings.ts';
 
-test('checkSettings() takes some settings, and 0 for each', () => {
+test('checkSettings() accepts partial settings, and 0 for numeric ones', () => {
   assert.deepEqual(checkSettings({ maxBytes: 65_536 }), { maxBytes: 65_536 });
   const names = Object.keys(DEFAULT_SETTINGS).filter(
     (name) => !/^(?:changes|shardLeader|sinks)$/.test(name),
@@ -13,7 +13,7 @@ test('checkSettings() takes some settings, and 0 for each', () => {
     assert.deepEqual(checkSettings(given), given);
 });
 
-test('checkSettings() says what it needs', () => {
+test('checkSettings() explains why a setting is invalid', () => {
   const wrong: readonly (readonly [unknown, RegExp])[] = [
     [null, /a JSON object is needed, with some of maxBytes, /],
     [[], /a JSON object is needed/],

@@ -2,33 +2,33 @@ import { type ChainPolicy, checkPolicy, type Protocol } from '../base/chain-poli
 import { QuorliteError } from '../base/errors.ts';
 import { checkSinks, type SinkSettings } from './sink-settings.ts';
 
-/** What holds for one database, on whichever node it is used. */
+/** The settings of one database. They apply on every node. */
 export interface DatabaseSettings {
-  /** How it is replicated. */
+  /** The replication protocol. */
   readonly protocol: Protocol;
-  /** For the protocol `chain`: which nodes it should have. */
+  /** With the protocol `chain`: the policy for choosing the nodes of the chain. */
   readonly chain: Partial<ChainPolicy>;
-  /** It does not grow beyond so many bytes; 0: no limit. */
+  /** Maximum size of the database. 0 means no limit. */
   readonly maxBytes: number;
-  /** Limit of one statement; 0: that of the node. */
+  /** Time limit for one statement. 0 uses the node's limit. */
   readonly statementTimeoutMs: number;
-  /** How often SQLite renews its statistics, while nobody writes; 0: never. */
+  /** Interval for updating SQLite's statistics while no write is running. 0 disables it. */
   readonly optimizeIntervalMs: number;
-  /** How often unused space is removed, while nobody writes; 0: never. */
+  /** Interval for reclaiming free space while no write is running. 0 disables it. */
   readonly vacuumIntervalMs: number;
-  /** Which rows are changed is kept, for those who follow the database. */
+  /** Whether row changes are recorded for subscribers (change capture). */
   readonly changes: boolean;
-  /** About how many bytes of changes are kept. */
+  /** Approximate size limit of the change history. */
   readonly changesMaxBytes: number;
-  /** How long they are kept. */
+  /** How long recorded changes are retained. */
   readonly changesMaxAgeMs: number;
-  /** For a shard of sidecars: the node that leads it whenever it can; empty: they choose. */
+  /** The preferred leader of a shard in sidecar mode. Empty means no preference. */
   readonly shardLeader: string;
-  /** Who gets the changes, by name; what is not said of one is that of `DEFAULT_SINK`. */
+  /** Destinations for changes, by name. Omitted fields default to `DEFAULT_SINK`. */
   readonly sinks: Readonly<Record<string, Partial<SinkSettings>>>;
 }
 
-/** Those that every request keeps to. */
+/** The settings that affect how each request is executed. */
 export type DatabaseLimits = Omit<
   DatabaseSettings,
   'optimizeIntervalMs' | 'vacuumIntervalMs' | 'shardLeader' | 'sinks' | 'protocol' | 'chain'
@@ -36,7 +36,7 @@ export type DatabaseLimits = Omit<
 
 const DAY_MS = 86_400_000;
 
-/** Of a database for which nobody has changed them. */
+/** The default settings of a database. */
 export const DEFAULT_SETTINGS: DatabaseSettings = {
   maxBytes: 0,
   statementTimeoutMs: 0,
@@ -51,7 +51,7 @@ export const DEFAULT_SETTINGS: DatabaseSettings = {
   chain: {},
 };
 
-/** The smallest value besides 0, and the largest one. */
+/** The minimum and maximum of each numeric setting. 0 is always allowed as well. */
 const RANGES: Readonly<
   Record<
     Exclude<keyof DatabaseSettings, 'changes' | 'shardLeader' | 'sinks' | 'protocol' | 'chain'>,
@@ -67,9 +67,9 @@ const RANGES: Readonly<
 };
 
 /**
- * Some settings that a client sent.
+ * Validates and returns settings that a client sent.
  *
- * @throws {QuorliteError} `invalid-request` when there is no such setting, or it cannot be so
+ * @throws {QuorliteError} `invalid-request` if a setting is unknown or its value is invalid
  *
  * @example
  * checkSettings({ maxBytes: 1_000_000_000 });

@@ -8,7 +8,7 @@ import { readRights } from './table-rights.ts';
 const NO_VALUES: readonly Value[] = [];
 const NO_NAMED: Statement['named'] = [];
 
-/** What `encodeWork` wrote; null when `bytes` are something else. Never throws; blobs are views. */
+/** Decodes the output of `encodeWork`, or returns null if malformed. Blobs are views of `bytes`. */
 export function decodeWork(bytes: Uint8Array): Work | null {
   const reader = new ByteReader(bytes);
   const version = reader.u8();

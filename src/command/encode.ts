@@ -12,12 +12,12 @@ import {
 } from './layout.ts';
 import { writeRights } from './table-rights.ts';
 
-/** The memory that encoding works in is kept between calls, unless it grew beyond this. */
+/** The encoding buffer is reused between calls, unless it has grown beyond this size. */
 const KEPT_BYTES_MAX = 1_048_576;
 
 let shared = new ByteWriter(4096);
 
-/** The bytes of `work` (layout.ts); equal work gives equal bytes. */
+/** Encodes `work` deterministically, in the format described in layout.ts. */
 export function encodeWork(work: Work): Uint8Array {
   const { statements, transaction, rows, describes = false, format, rights } = work;
   const conditional = statements.filter(({ condition }) => condition !== undefined);
@@ -39,7 +39,7 @@ export function encodeWork(work: Work): Uint8Array {
   return bytes;
 }
 
-/** The oldest one that has everything that `work` needs. */
+/** Returns the oldest format version that can represent the request. */
 function versionFor({ describes = false, format, rights }: Work, hasConditions: boolean): number {
   if (rights !== undefined) return WORK_VERSION;
   const isPlain = !hasConditions && !describes && (format & 0xff) <= 1;
@@ -62,7 +62,7 @@ function writeStatements(writer: ByteWriter, statements: readonly Statement[]): 
   });
 }
 
-/** Writes equal texts once; returns the place of each statement's, or null when it is the first. */
+/** Writes the deduplicated SQL texts. Returns each statement's text index, or null if all are 0. */
 function writeTexts(
   writer: ByteWriter,
   statements: readonly Statement[],

@@ -24,7 +24,7 @@ function withText(text: string): Work {
   return workOf({ ...SELECT, positional: [text] });
 }
 
-test('checkWork() allows just as much as a node takes from another one', () => {
+test('checkWork() accepts the same maximum sizes as decodeWork()', () => {
   const free = WORK_BYTES_MAX - encodeWork(withText('x'.repeat(2 ** 21))).length + 2 ** 21;
   const largest = [
     workOf(...Array.from({ length: STATEMENTS_MAX }, () => SELECT)),
@@ -40,7 +40,7 @@ test('checkWork() allows just as much as a node takes from another one', () => {
   }, /16777217 bytes: the limit is 16777216\. /);
 });
 
-test('checkWork() allows conditions inside each other as far as a node reads them', () => {
+test('checkWork() and decodeWork() have the same nesting limit for conditions', () => {
   const nested = (depth: number): Work => {
     let condition: Condition = { kind: 'autocommit' };
     for (let at = 1; at < depth; at++) condition = { kind: 'not', condition };
@@ -56,7 +56,7 @@ test('checkWork() allows conditions inside each other as far as a node reads the
   }, /51 conditions inside each other: the limit is 50\. /);
 });
 
-test('checkWork() names the limit of statements, and of parameters by position and name', () => {
+test('checkWork() reports the limits on statements and parameters', () => {
   const many = Array.from({ length: PARAMETERS_MAX }, () => 1n);
   const requests: readonly (readonly [Work, RegExp])[] = [
     [
@@ -77,7 +77,7 @@ test('checkWork() names the limit of statements, and of parameters by position a
     );
 });
 
-test('checkWork() measures texts as they are sent: half a character takes 3 bytes', () => {
+test('checkWork() counts encoded bytes: a lone surrogate takes 3', () => {
   const half = '\uD800'.repeat(WORK_BYTES_MAX / 2);
   for (const work of [withText(half), workOf({ ...SELECT, sql: half })])
     assert.throws(

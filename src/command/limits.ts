@@ -1,29 +1,29 @@
 /**
- * Limits of what a client asks: `checkWork` refuses what exceeds them before anything is done, and
- * the decoder trusts no count that it reads.
+ * Limits on client requests. `checkWork` enforces them before execution, and the decoder checks the
+ * counts that it reads against them.
  */
 
 import { QuorliteError } from '../base/errors.ts';
 import type { Condition, Value, Work } from './command.ts';
 import { encodeWork } from './encode.ts';
 
-/** Bytes of encoded work: 16 MiB. A follower sends it to the leader as one piece. */
+/** Maximum size of an encoded request: 16 MiB. A follower forwards it in a single message. */
 export const WORK_BYTES_MAX = 16_777_216;
 
-/** Statements of one request: at a microsecond each this many hold up the writer for 0.1 s. */
+/** Maximum statements per request. At one microsecond each, they block the writer for 0.1 s. */
 export const STATEMENTS_MAX = 100_000;
 
-/** Parameters of one statement: SQLITE_MAX_VARIABLE_NUMBER of SQLite. */
+/** Maximum parameters per statement: SQLite's SQLITE_MAX_VARIABLE_NUMBER. */
 export const PARAMETERS_MAX = 32_766;
 
-/** Conditions inside each other: their functions call themselves. */
+/** Maximum nesting depth of conditions, which are processed recursively. */
 export const CONDITION_DEPTH_MAX = 50;
 
-/** What a text, a value or a name may take besides its own bytes. */
+/** Maximum encoding overhead of one SQL text, value or name. */
 const FRAME_BYTES_MAX = 10;
 
 /**
- * Gives what `work` takes at most, encoded, bytes.
+ * Checks `work` against the limits and returns an upper bound on its encoded size in bytes.
  *
  * @throws {QuorliteError} `too-large`, naming the limit that `work` exceeds
  */
@@ -41,14 +41,14 @@ export function checkWork(work: Work): number {
     for (const value of positional) bytesMax += bytesMaxOf(value);
     for (const [name, value] of named) bytesMax += bytesMaxOf(name) + bytesMaxOf(value);
   }
-  // Only what may be too large is worth being measured.
+  // Compute the exact size only if the upper bound exceeds the limit.
   if (bytesMax <= WORK_BYTES_MAX) return bytesMax;
   const { length } = encodeWork(work);
   if (length > WORK_BYTES_MAX) throw tooLarge(`${length} bytes`, WORK_BYTES_MAX);
   return length;
 }
 
-/** A UTF-16 unit takes 3 bytes at most, also one that is half a character. */
+/** Returns the maximum encoded size. A UTF-16 unit, even a lone surrogate, needs up to 3 bytes. */
 function bytesMaxOf(value: Value): number {
   if (typeof value === 'string') return FRAME_BYTES_MAX + 3 * value.length;
   return FRAME_BYTES_MAX + (value instanceof Uint8Array ? value.length : 0);

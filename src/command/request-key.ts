@@ -2,30 +2,31 @@ import { assert } from '../base/assert.ts';
 import type { ByteReader, ByteWriter } from '../base/bytes.ts';
 
 /**
- * Names a request, so that it is executed once however often it is sent. A client numbers its
- * requests; a key that stands alone is a client with one request.
+ * Identifies a request, so that it is executed only once even if it is retried. Each client numbers
+ * its requests. A standalone key is treated as a client with a single request.
  */
 export interface RequestKey {
   readonly client: string;
   readonly number: number;
-  /** The client has the replies to all requests with smaller numbers. */
+  /** The client has received the responses to all requests numbered below this. */
   readonly received: number;
   /** Index of an entry that was committed before the client chose its name. */
   readonly since: number;
   /**
-   * Of what is asked; of the rights alone when the client never gives a number to two requests, and
-   * empty when it may do everything. Another one gets no reply.
+   * A hash of the request. For a client that never reuses numbers it covers only the client's
+   * rights, and is empty if those are unrestricted. A retry with a different digest does not get
+   * the stored response.
    */
   readonly digest: string;
 }
 
 /**
- * The `since` of a key that stands alone, whose numbers are parts of one request. Nobody can tell
- * whether it is new or forgotten: it is taken for new.
+ * The `since` value of a standalone key, whose numbers identify parts of one request. An expired
+ * standalone key cannot be distinguished from a new one, so it is treated as new.
  */
 export const ALONE: number = Number.MAX_SAFE_INTEGER;
 
-/** The longest name of a client, UTF-16 units. */
+/** Maximum length of a client name, in UTF-16 units. */
 export const CLIENT_LENGTH_MAX = 255;
 
 /** Appends a key: text client, varint number, varint received, varint since, text digest. */
@@ -35,7 +36,7 @@ export function writeKey(writer: ByteWriter, key: RequestKey): void {
   writer.text(client).varint(number).varint(received).varint(since).text(digest);
 }
 
-/** A key as `writeKey` wrote it. */
+/** Reads a key written by `writeKey`. */
 export function readKey(reader: ByteReader): RequestKey {
   const client = reader.text();
   const [number, received, since] = [reader.varint(), reader.varint(), reader.varint()];

@@ -1,42 +1,42 @@
 import { QuorliteError } from '../base/errors.ts';
 
-/** A place outside of the cluster that gets the changes of a database. */
+/** Settings of a sink: an external destination for the changes of a database. */
 export interface SinkSettings {
   /** `http:`, `https:`, `nats:`, `file:NAME` or `stdout:`. */
   readonly url: string;
   readonly envelope: Envelope;
-  /** Only changes of these tables; empty: all. */
+  /** Send changes to these tables only. Empty means all tables. */
   readonly tables: readonly string[];
-  /** Only of tables whose names have this regular expression; empty: all. */
+  /** Send changes only for table names that match this regular expression. Empty matches all. */
   readonly match: string;
-  /** Rows without their values. */
+  /** Send only rowids, without column values. */
   readonly rowidsOnly: boolean;
-  /** Tells receivers where changes come from, when they have several sources. */
+  /** Identifies this source to receivers that have several sources. */
   readonly service: string;
-  /** So many messages are sent together, or as many as came within `batchDelayMs`. */
+  /** Maximum messages per batch. A smaller batch is sent after `batchDelayMs`. */
   readonly batchSize: number;
   readonly batchDelayMs: number;
   readonly timeoutMs: number;
   /** The pause after a failure, which doubles up to `retryMaxMs`. */
   readonly retryMs: number;
   readonly retryMaxMs: number;
-  /** After so many failures a batch is dropped; 0: never. */
+  /** A batch is dropped after this many failed attempts. 0 retries forever. */
   readonly triesMax: number;
-  /** PEM files on each node: of the authority that signed the receiver's certificate, and ours. */
+  /** Paths of PEM files on each node: the receiver's CA, and the client certificate and key. */
   readonly caFile: string;
   readonly certFile: string;
   readonly keyFile: string;
-  /** The name in the receiver's certificate; empty: that of the URL. */
+  /** The name expected in the receiver's certificate. If empty, the URL's host is used. */
   readonly serverName: string;
   readonly insecure: boolean;
-  /** The id of the last transaction that it has, which nodes keep up to date. Empty: none. */
+  /** The id of the last delivered transaction, maintained by the nodes. Empty if there is none. */
   readonly position: string;
 }
 
-/** What messages look like. */
+/** The message format of a sink. */
 export type Envelope = 'quorlite' | 'rqlite' | 'debezium';
 
-/** Of a sink that is given its URL only. */
+/** Defaults for all sink settings except the URL. */
 export const DEFAULT_SINK: Omit<SinkSettings, 'url'> = {
   envelope: 'quorlite',
   tables: [],
@@ -61,7 +61,7 @@ const ENVELOPES: readonly string[] = ['quorlite', 'rqlite', 'debezium'] satisfie
 const PROTOCOLS = /^(?:https?:\/\/[^/]|nats:\/\/[^/]|file:\w[\w.-]*$|stdout:$)/;
 const DAY_MS = 86_400_000;
 
-/** Checks the sinks that a client sent, by name; null removes one. @throws {QuorliteError} */
+/** Validates sink settings, keyed by name. A null value removes a sink. @throws {QuorliteError} */
 export function checkSinks(given: unknown): void {
   if (typeof given !== 'object' || given === null || Array.isArray(given))
     throw refusal('an object with a name for each is needed');

@@ -1,22 +1,22 @@
 import type { ByteReader, ByteWriter } from '../base/bytes.ts';
 
-/** The tables of a database that a client may use, when it may not change everything in it. */
+/** The tables that a client with restricted access may read and write. */
 export interface TableRights {
-  /** Null: all of them, and the schema. */
+  /** The readable tables. Null allows reading all tables and the schema. */
   readonly reads: readonly string[] | null;
   readonly writes: readonly string[];
 }
 
-/** More than a schema has; a count beyond it is damage. */
+/** A table count above this limit indicates corrupt input. */
 const TABLES_MAX = 65_536;
 
-/** Appends `rights`: the number of tables to read plus one, or 0 for all; to write; their names. */
+/** Appends the count of readable tables plus 1 (0 for all), the writable count, and the names. */
 export function writeRights(writer: ByteWriter, { reads, writes }: TableRights): void {
   writer.varint(reads === null ? 0 : reads.length + 1).varint(writes.length);
   for (const name of [...(reads ?? []), ...writes]) writer.text(name);
 }
 
-/** What `writeRights` wrote; fails the reader when it is something else. */
+/** Reads rights written by `writeRights`. Marks the reader as failed on malformed input. */
 export function readRights(reader: ByteReader): TableRights {
   const [reads, writes] = [reader.varint(), reader.varint()];
   if (reads > TABLES_MAX || writes > TABLES_MAX) reader.fail();

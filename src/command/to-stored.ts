@@ -6,9 +6,9 @@ const ADVICE =
   'store a Date as date.toISOString() or date.getTime(), other objects as JSON.stringify(value)';
 
 /**
- * `value` as it is stored. A number without a fraction is an INTEGER as long as it is exact.
+ * Converts `value` to a SQLite value. A number that is a safe integer becomes an INTEGER.
  *
- * @throws {QuorliteError} `invalid-request` when there is no such value in SQLite
+ * @throws {QuorliteError} `invalid-request` if SQLite cannot store the value
  */
 export function toStored(value: Value | boolean): Value {
   switch (typeof value) {
@@ -23,7 +23,7 @@ export function toStored(value: Value | boolean): Value {
       return value ? 1n : 0n;
     default:
       if (value === null || value instanceof Uint8Array) return value;
-      // Types are no protection in JavaScript.
+      // JavaScript callers can pass values that the types forbid.
       throw unusable(describe(value), ADVICE);
   }
 }
