@@ -12,7 +12,7 @@ const NAMES = 'SELECT name FROM t ORDER BY name';
 interface Opened {
   readonly client: LibsqlClient;
   readonly port: SqlitePort;
-  /** What is in the table. */
+  /** Returns the names stored in the test table. */
   names(): Promise<unknown[]>;
 }
 
@@ -30,7 +30,7 @@ function insert(name: string): { sql: string; args: string[] } {
   return { sql: 'INSERT INTO t (name) VALUES (?)', args: [name] };
 }
 
-test('rows are lists with names, of which the first counts', async () => {
+test('rows have positions and names, and the first duplicate name wins', async () => {
   const { client } = await open();
   const written = await client.execute(insert('a'));
   assert.deepEqual([written.rowsAffected, written.lastInsertRowid, written.rows], [1, 1n, []]);
@@ -62,7 +62,7 @@ test('values are stored as libSQL stores them', async () => {
   await assert.rejects(refused, { code: 'INVALID_REQUEST' });
 });
 
-test('intMode says how integers come back', async () => {
+test('intMode controls how integers are returned', async () => {
   const large = 2n ** 53n;
   const valuesOf = async (intMode: LibsqlOptions['intMode'] & string): Promise<unknown[]> => {
     const { client } = await open({ intMode });
@@ -77,7 +77,7 @@ test('intMode says how integers come back', async () => {
   await assert.rejects(valuesOf('number'), RangeError);
 });
 
-test('batch() does all or nothing, and its error names the statement', async () => {
+test('batch() is atomic, and its error identifies the statement', async () => {
   const { client, names } = await open();
   const results = await client.batch([insert('a'), ['SELECT ? AS one', [1]], NAMES], 'write');
   assert.deepEqual(
@@ -94,7 +94,7 @@ test('batch() does all or nothing, and its error names the statement', async () 
   assert.deepEqual(await names(), ['a']);
 });
 
-test('migrate() does all or nothing, without foreign keys', async () => {
+test('migrate() is atomic and disables foreign key checks', async () => {
   const { client, names } = await open();
   await client.execute('CREATE TABLE other (t REFERENCES t)');
   const orphan = 'INSERT INTO other VALUES (99)';
@@ -133,7 +133,7 @@ test('a transaction can be committed, rolled back or closed, once', async () => 
   }
 });
 
-test('errors of the database have their codes', async () => {
+test('quorlite errors are converted to libSQL error codes', async () => {
   const { client, port } = await open();
   port.failures.push(new QuorliteError('no-leader', 'leader not found'));
   await assert.rejects(client.execute(NAMES), {

@@ -13,15 +13,15 @@ const FOREIGN_KEYS_OFF = toStatement('PRAGMA foreign_keys = OFF');
 const FOREIGN_KEYS_ON = toStatement('PRAGMA foreign_keys = ON');
 const ROLLBACK = toStatement('ROLLBACK');
 
-/** How `toLibsql` gives values. */
+/** Options for `toLibsql`. */
 export interface LibsqlOptions {
-  /** How INTEGERs come back. Default `number`. */
+  /** How INTEGER values are returned. Default `number`. */
   readonly intMode?: IntMode;
 }
 
 /**
- * `db` as a client of libSQL, for libraries that use one: Drizzle, Kysely and others. Between them
- * and the database is no network.
+ * Wraps `db` in the libSQL client interface, for libraries such as Drizzle and Kysely. The wrapper
+ * calls `db` directly and adds no network hop.
  *
  * @example
  * const client = toLibsql(db);
@@ -50,7 +50,7 @@ export class LibsqlClient extends LibsqlQueries {
     this.#intMode = intMode;
   }
 
-  /** As in a transaction of this mode: with `read`, nothing may write. */
+  /** Runs the statements in a transaction of the given mode. Mode `read` rejects writes. */
   override async batch(
     statements: Given[],
     mode: TransactionMode = 'deferred',
@@ -65,9 +65,9 @@ export class LibsqlClient extends LibsqlQueries {
   }
 
   /**
-   * A batch that may change tables to which others refer. It ends with `PRAGMA foreign_keys = ON`.
+   * Runs a batch with foreign key checks off, then sets `PRAGMA foreign_keys = ON`.
    *
-   * @throws {LibsqlError} of the first statement that fails: nothing of it happened
+   * @throws {LibsqlError} for the first failed statement; the whole batch is rolled back
    */
   migrate(statements: InStatement[]): Promise<ResultSet[]> {
     const { port, defaults } = this.#parts;
@@ -76,20 +76,20 @@ export class LibsqlClient extends LibsqlQueries {
       const steps = untilError([FOREIGN_KEYS_OFF, BEGIN, ...given, COMMIT]);
       const question = questionOf([...steps, ROLLBACK, FOREIGN_KEYS_ON], {}, defaults);
       const { outcomes } = await port.execute(question);
-      // The last two are always executed: after a COMMIT there is nothing to roll back.
+      // Ignore the final ROLLBACK and PRAGMA. They always run, and ROLLBACK fails after a COMMIT.
       const done = doneOf(outcomes.slice(0, -2), 2);
       return done.slice(0, given.length).map((one) => new ResultSet(one, this.#intMode));
     });
   }
 
-  /** Others can write only when it has ended, unless its mode is `read`. */
+  /** Creates a transaction. Unless its mode is `read`, it blocks other writers until it ends. */
   transaction(mode: TransactionMode = 'write'): Promise<LibsqlTransaction> {
     const { port, defaults } = this.#parts;
     const open = new OpenTransaction(port, defaults, mode === 'read');
     return Promise.resolve(new LibsqlTransaction(open, this.#intMode));
   }
 
-  /** Resolves when this node has everything that was committed before. */
+  /** Resolves when this node has applied everything committed before the call. */
   async sync(): Promise<undefined> {
     const { port, defaults } = this.#parts;
     const question = questionOf([], { level: 'linearizable' }, defaults);
@@ -99,11 +99,11 @@ export class LibsqlClient extends LibsqlQueries {
   /** Does nothing: there is no connection. */
   reconnect(): void {}
 
-  /** Closes the database, without waiting for it as its own `close` does. */
+  /** Starts closing the database. Unlike `Quorlite.close`, it cannot be awaited. */
   close(): void {
     this.closed = true;
     this.#parts.port.close().catch(() => {
-      // Nobody waits.
+      // The caller has already returned, so the error cannot be reported.
     });
   }
 }

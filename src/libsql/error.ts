@@ -1,14 +1,14 @@
 import { StatementError } from '../api/statement-error.ts';
 import { libsqlCodeOf, QuorliteError } from '../base/errors.ts';
 
-/** An error as libSQL's clients have it. */
+/** An error compatible with `LibsqlError` of libSQL's clients. */
 export class LibsqlError extends Error {
   override readonly name = 'LibsqlError';
-  /** SQLite's primary name, as `SQLITE_CONSTRAINT`; or that of an error of ours, as `NO_LEADER`. */
+  /** SQLite's primary code, such as `SQLITE_CONSTRAINT`, or quorlite's, such as `NO_LEADER`. */
   readonly code: string;
-  /** SQLite's complete name, as `SQLITE_CONSTRAINT_UNIQUE`. */
+  /** SQLite's extended code, such as `SQLITE_CONSTRAINT_UNIQUE`. */
   readonly extendedCode?: string;
-  /** Which statement of a batch it was, from 0. */
+  /** Zero-based position of the failed statement in its batch. */
   readonly statementIndex?: number;
 
   /** `cause` is quorlite's own error. */
@@ -21,7 +21,7 @@ export class LibsqlError extends Error {
   }
 }
 
-/** Runs `run`, and gives its errors as libSQL's. @throws {LibsqlError} */
+/** Calls `run` and converts quorlite errors to libSQL errors. @throws {LibsqlError} */
 export async function withLibsqlErrors<T>(run: () => Promise<T>): Promise<T> {
   try {
     return await run();

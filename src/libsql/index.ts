@@ -1,4 +1,4 @@
-/** A database of quorlite for what is made to use libSQL. */
+/** An adapter that lets code written for libSQL use a quorlite database. */
 
 export { LibsqlClient, type LibsqlOptions, toLibsql } from './client.ts';
 export { LibsqlError } from './error.ts';

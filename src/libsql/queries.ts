@@ -5,10 +5,10 @@ import { ResultSet } from './result-set.ts';
 import { type Given, toStatement } from './statement.ts';
 import type { InArgs, InStatement, IntMode } from './types.ts';
 
-/** Executes statements: with `isAtomic` all of them or none. Rejects with the first error. */
+/** Executes statements, atomically if `isAtomic` is set. Rejects with the first error. */
 export type Ask = (statements: readonly Statement[], isAtomic: boolean) => Promise<readonly Done[]>;
 
-/** What libSQL's clients and their transactions have in common. */
+/** The query methods shared by the libSQL client and its transactions. */
 export class LibsqlQueries {
   readonly #ask: Ask;
   readonly #intMode: IntMode;
@@ -18,7 +18,7 @@ export class LibsqlQueries {
     this.#intMode = intMode;
   }
 
-  /** @throws {LibsqlError} when the statement fails: nothing of it happened */
+  /** Runs one statement. @throws {LibsqlError} if it fails; nothing was changed */
   async execute(statement: InStatement, args?: InArgs): Promise<ResultSet> {
     const given: Given = typeof statement === 'string' ? [statement, args] : statement;
     const [result] = await this.#results([given], false);
@@ -26,16 +26,16 @@ export class LibsqlQueries {
   }
 
   /**
-   * A result for each statement. Without a transaction around it all of them happen, or none; in
-   * one, those before the first that fails have happened.
+   * Runs statements and returns a result for each. Outside a transaction the batch is atomic.
+   * Inside one, the statements before a failure remain in effect.
    *
-   * @throws {LibsqlError} of the first statement that fails
+   * @throws {LibsqlError} for the first statement that fails
    */
   batch(statements: Given[]): Promise<ResultSet[]> {
     return this.#results(statements, true);
   }
 
-  /** Executes a text with any number of statements, up to the first that fails. */
+  /** Executes a SQL script, stopping at the first statement that fails. */
   async executeMultiple(sql: string): Promise<void> {
     await withLibsqlErrors(() => this.#ask([toStatement(sql)], false));
   }

@@ -2,17 +2,17 @@ import type { Done } from '../api/result.ts';
 import type { Value as ResultValue } from '../api/value.ts';
 import type { IntMode, Row, Value } from './types.ts';
 
-/** What a statement did, as libSQL's clients give it. */
+/** The result of a statement, in the format of libSQL's clients. */
 export class ResultSet {
   columns: string[];
-  /** As declared; empty for an expression. */
+  /** The declared type of each column. Empty for an expression. */
   columnTypes: string[];
   rows: Row[];
   rowsAffected: number;
   /** Undefined when nothing was changed. */
   lastInsertRowid: bigint | undefined;
 
-  /** @throws {RangeError} when an INTEGER is no exact number, and `intMode` asks for one */
+  /** @throws {RangeError} if `intMode` is `number` and an INTEGER is outside the safe range */
   constructor({ columns, types, values, rowsAffected, lastInsertRowid }: Done, intMode: IntMode) {
     this.columns = [...columns];
     this.columnTypes = [...types];
@@ -23,7 +23,7 @@ export class ResultSet {
     this.lastInsertRowid = rowsAffected > 0 ? BigInt(lastInsertRowid) : undefined;
   }
 
-  /** Rows as lists, bigints as texts, blobs in base64. */
+  /** Returns a JSON form with rows as arrays, bigints as strings and blobs in base64. */
   toJSON(): unknown {
     const { columns, columnTypes, rows, rowsAffected, lastInsertRowid } = this;
     return {
@@ -36,7 +36,7 @@ export class ResultSet {
   }
 }
 
-/** Only names are enumerable; of several columns with one name the first one has it. */
+/** Builds a row in which only column names are enumerable. For duplicate names the first wins. */
 function rowOf(columns: readonly string[], values: readonly ResultValue[], intMode: IntMode): Row {
   const row = Object.defineProperty({}, 'length', { value: values.length }) as Row;
   values.forEach((given, at) => {

@@ -7,7 +7,7 @@ import type { InArgs, InStatement, InValue } from './types.ts';
 export type Given = InStatement | [sql: string, args?: InArgs | undefined];
 
 /**
- * `given` for the database.
+ * Converts a libSQL statement to a quorlite statement.
  *
  * @throws {QuorliteError} `invalid-request` when a value cannot be stored
  */
@@ -17,7 +17,7 @@ export function toStatement(given: Given): Statement {
   return { sql, ...bind<InValue>(args, store) };
 }
 
-/** Every number is a REAL, as with libSQL; the type of its column makes it an INTEGER. */
+/** Converts a parameter. As in libSQL, numbers bind as REAL; column affinity may convert them. */
 function store(value: InValue): StoredValue {
   if (typeof value === 'number') return value;
   if (value instanceof Date) return value.getTime();

@@ -4,7 +4,7 @@ import { LibsqlError, withLibsqlErrors } from './error.ts';
 import { LibsqlQueries } from './queries.ts';
 import type { IntMode } from './types.ts';
 
-/** A transaction as libSQL's clients have it. It begins with its first statement. */
+/** A transaction with libSQL's interface. It begins with its first statement. */
 export class LibsqlTransaction extends LibsqlQueries {
   readonly #open: OpenTransaction;
   #isClosed = false;
@@ -17,26 +17,26 @@ export class LibsqlTransaction extends LibsqlQueries {
     this.#open = open;
   }
 
-  /** Nothing can be executed any more. */
+  /** Whether the transaction has ended and accepts no more statements. */
   get closed(): boolean {
     return this.#isClosed || this.#open.hasEnded;
   }
 
-  /** @throws {LibsqlError} when nothing of it happened; `UNKNOWN_OUTCOME` when it may have */
+  /** @throws {LibsqlError} if the commit failed; code `UNKNOWN_OUTCOME` if it may have succeeded */
   async commit(): Promise<void> {
     this.#check();
     this.#isClosed = true;
     await withLibsqlErrors(() => this.#open.commit());
   }
 
-  /** Takes back what was not committed. */
+  /** Rolls back uncommitted changes. */
   async rollback(): Promise<void> {
     this.#isClosed = true;
     await this.#open.idle();
     this.#open.abandon();
   }
 
-  /** The same, without waiting for it. */
+  /** Starts a rollback without waiting for it. */
   close(): void {
     if (!this.#isClosed) void this.rollback();
   }

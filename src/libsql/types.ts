@@ -6,22 +6,22 @@
 /** A value in a row. */
 export type Value = null | string | number | bigint | ArrayBuffer;
 
-/** What a parameter can be. */
+/** A statement parameter. */
 export type InValue = Value | boolean | Uint8Array | Date;
 
-/** In order for `?`, or by name. */
+/** Statement parameters: an array for `?`, or an object for named parameters. */
 export type InArgs = InValue[] | Record<string, InValue>;
 
 /** A statement, with its parameters or without any. */
 export type InStatement = string | { sql: string; args?: InArgs | undefined };
 
-/** What a transaction may do. Every one that is not `read` may write. */
+/** The transaction mode. Every mode except `read` allows writes. */
 export type TransactionMode = 'write' | 'read' | 'deferred';
 
-/** How INTEGERs come back. As numbers, one that is not exact is an error. */
+/** How INTEGER values are returned. With `number`, a value outside the safe range is an error. */
 export type IntMode = 'number' | 'bigint' | 'string';
 
-/** A row: its values by place, and by the names of the columns. */
+/** A row whose values are accessible by position and by column name. */
 export interface Row {
   length: number;
   [place: number]: Value;
