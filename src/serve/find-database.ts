@@ -3,13 +3,14 @@ import { QuorliteError } from '../base/errors.ts';
 import type { Database } from '../db/database.ts';
 import type { Databases } from '../db/databases.ts';
 
-/** So much of a name is repeated to who asked for it. */
+/** Database names in error messages are truncated to this length. */
 const NAME_LENGTH_MAX = 128;
 
 /**
- * The database `name`, for a request with `access`.
+ * Looks up the database `name` for a client with the given `access`.
  *
- * @throws {QuorliteError} `unknown-database`, which lists others for those who may see them
+ * @throws {QuorliteError} `unknown-database`; the message lists other databases only if the client
+ *   has the `status` permission
  */
 export async function findDatabase(
   databases: Databases,

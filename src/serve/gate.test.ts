@@ -22,12 +22,12 @@ function refuses(
     }
   };
   const first = refusal();
-  // A host that was right is remembered.
+  // Check again: the cached result for the host must be the same.
   assert.equal(refusal(), first);
   return first ?? 'no';
 }
 
-test('Gate lets requests pass for addresses and for names that nobody can register', () => {
+test('Gate accepts IP addresses and local host names', () => {
   const names = [
     '',
     '127.0.0.1:4001',
@@ -43,7 +43,7 @@ test('Gate lets requests pass for addresses and for names that nobody can regist
   for (const host of [...names, ...internal]) assert.equal(refuses({ host }), 'no', host);
 });
 
-test('Gate refuses public names that are not its own', () => {
+test('Gate rejects public host names that are not configured', () => {
   const others = [
     'evil.example',
     'evil.example.:4001',
@@ -56,7 +56,7 @@ test('Gate refuses public names that are not its own', () => {
   assert.equal(refuses({ host: 'x.db.example.com' }, { hosts }), 'wrong-host');
 });
 
-test('Gate refuses pages of others', () => {
+test('Gate rejects cross-origin requests', () => {
   const host = 'localhost:4001';
   assert.equal(refuses({ host, origin: 'http://localhost:4001' }), 'no');
   for (const origin of ['http://localhost:8080', 'https://evil.example', 'null', '']) {
@@ -68,7 +68,7 @@ test('Gate refuses pages of others', () => {
   assert.equal(refuses({ host, origin: 'http://app.example.com' }, { allowOrigin }), 'forbidden');
 });
 
-test('Gate refuses what pages of others embed or link to, except for the landing page', () => {
+test('Gate rejects cross-site links and embeds, except for the landing page', () => {
   const host = 'localhost:4001';
   const site = 'cross-site';
   assert.equal(refuses({ host, site }), 'forbidden');

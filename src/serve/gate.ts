@@ -1,11 +1,11 @@
 /**
- * What every request of every protocol passes before anything else looks at it. It refuses web
- * pages of strangers, and tells who else asks, and so what the request may do.
+ * The first check for every request of every protocol. It rejects cross-site browser requests,
+ * authenticates the client, and determines its permissions.
  *
- * Browsers let any page send requests to any address. Two fields tell such requests apart: `Origin`
- * names the page, and `Host` the name that the page used. The second matters when a stranger's name
- * leads to this machine (DNS rebinding): then both fields agree, and are both wrong. What a page
- * embeds or links to comes without `Origin`: `Sec-Fetch-Site` tells whether that is another's page.
+ * Browsers let any page send requests to any address. `Origin` identifies the page, and `Host` is
+ * the host name that the page used. `Host` must be checked too, because an attacker's domain can
+ * resolve to this machine (DNS rebinding), and then the two headers match. Links and embedded
+ * resources carry no `Origin`; for those, `Sec-Fetch-Site` shows whether they are cross-site.
  */
 
 import type { Access } from '../access/access.ts';
@@ -13,28 +13,28 @@ import type { Permission } from '../access/permission.ts';
 import type { Users } from '../access/users.ts';
 import { QuorliteError } from '../base/errors.ts';
 
-/** What a request says about where it comes from. */
+/** The request headers that identify where a request comes from. */
 export interface Sender {
-  /** Empty when the request has none, as in HTTP/1.0. */
+  /** The `Host` header. Empty if absent, as HTTP/1.0 allows. */
   readonly host: string;
-  /** The web page that sent it; null when none did, or when it only shows the answer. */
+  /** The `Origin` header. Null for non-browser clients, links and embedded resources. */
   readonly origin: string | null;
-  /** `Sec-Fetch-Site`, such as `cross-site`; null when no browser sent it. */
+  /** The `Sec-Fetch-Site` header, such as `cross-site`. Null for non-browser clients. */
   readonly site: string | null;
-  /** `Authorization`; null when nobody is named. */
+  /** The `Authorization` header. Null for anonymous requests. */
   readonly authorization: string | null;
 }
 
-/** What a gate lets pass. */
+/** The hosts, origins and users that the gate accepts. */
 export interface GateOptions {
-  /** Names of this node besides addresses, and names that no stranger can have; `*`: any. */
+  /** Allowed host names, in addition to IP addresses and local names. `*` allows any. */
   readonly hosts: readonly string[];
-  /** The web page that may use this node, such as `https://app.example.com`; `*`: all may. */
+  /** The web origin that may use this node, such as `https://app.example.com`, or `*` for any. */
   readonly allowOrigin: string | null;
   readonly users: Users;
 }
 
-/** Addresses, and names that nobody can register: they lead nowhere but into the own network. */
+/** Matches IP addresses and local names, which an attacker cannot register in public DNS. */
 const LOCAL = new RegExp(
   [
     /^\d{1,3}(?:\.\d{1,3}){3}$/.source,
@@ -46,11 +46,11 @@ const LOCAL = new RegExp(
 
 const HOSTS_REMEMBERED_MAX = 64;
 
-/** Decides which requests pass. */
+/** Checks the host, origin and credentials of each request. */
 export class Gate {
   readonly #options: GateOptions;
   readonly #hosts: ReadonlySet<string>;
-  /** `Host` fields that are right. */
+  /** Cache of `Host` values that passed the check. */
   readonly #remembered = new Set<string>();
 
   constructor(options: GateOptions) {
@@ -59,8 +59,8 @@ export class Gate {
   }
 
   /**
-   * What a request may do, as soon as its password is checked. `isPublic`: it is for a page that
-   * everybody may see who follows a link to it.
+   * Checks a request and returns its permissions. `isPublic` means that the route needs no
+   * permissions, so other sites may link to it.
    *
    * @throws {QuorliteError} `wrong-host`, `forbidden`, `unauthorized`, `overloaded`
    *
@@ -95,7 +95,7 @@ export class Gate {
     return true;
   }
 
-  /** Pages that this node served itself have its name. */
+  /** Allows the configured origin, and same-origin requests from pages that this node served. */
   #isAllowed(origin: string, host: string): boolean {
     const { allowOrigin } = this.#options;
     return (
@@ -105,8 +105,8 @@ export class Gate {
 }
 
 /**
- * @throws {QuorliteError} `unauthorized` when `access` lacks one of `permissions`; `not-ready` when
- *   that is not known yet
+ * @throws {QuorliteError} `unauthorized` if `access` lacks one of `permissions`; `not-ready` if the
+ *   node has not loaded the users yet
  */
 export function checkPermissions(
   access: Access,

@@ -6,13 +6,13 @@ import { requestKey } from './idempotency.ts';
 
 const WORK: Work = { statements: [], transaction: false, rows: false, format: 1 };
 
-test('requestKey() believes no client that it has the reply to a new request', () => {
+test('requestKey() caps the received number at the request number', () => {
   const { received } = requestKey('quorlite:c:5:9:0', WORK);
   assert.equal(received, 5);
   assert.equal(requestKey('quorlite:c:5:4:0', WORK).received, 4);
 });
 
-test('requestKey() keeps the replies to a client from users with other rights', () => {
+test('requestKey() computes different digests for different table rights', () => {
   const keyFor = (...reads: string[]): string =>
     requestKey('quorlite:c:5:4:0', { ...WORK, rights: { reads, writes: [] } }).digest;
   assert.equal(requestKey('quorlite:c:5:4:0', WORK).digest, '');
@@ -20,7 +20,7 @@ test('requestKey() keeps the replies to a client from users with other rights', 
   assert.equal(new Set(['', keyFor('city'), keyFor('city', 'secret')]).size, 3);
 });
 
-test('requestKey() tells the same text in two transactions apart', () => {
+test('requestKey() distinguishes the same key in different transactions', () => {
   const digests = ['', 'w1@n1', 'w2@n1'].map(
     (transaction) => requestKey('order', WORK, { number: 0, transaction }).digest,
   );

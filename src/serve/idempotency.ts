@@ -5,34 +5,34 @@ import type { Work } from '../command/command.ts';
 import { encodeWork } from '../command/encode.ts';
 import { ALONE, CLIENT_LENGTH_MAX, type RequestKey } from '../command/request-key.ts';
 
-/** A client that numbers its requests: its name, the number, those below received, an index. */
+/** Matches the keys of quorlite's client: `quorlite:<client>:<number>:<received>:<since>`. */
 const NUMBERED = /^quorlite:([\w-]{1,64}):(\d{1,15}):(\d{1,15}):(\d{1,15})$/;
 
-/** So that a key never has the name of a client that numbers its requests. */
+/** Prefix for standalone keys, so that they cannot collide with client names. */
 const PREFIX = 'key ';
 
 /** One of several writes with the same `Idempotency-Key`. */
 interface Part {
-  /** From 0 on. */
+  /** Zero-based position of this write. */
   readonly number: number;
-  /** The transaction that was open before the first of them; empty: none. */
+  /** The transaction that was open before the first write, or empty if there was none. */
   readonly transaction: string;
 }
 
 const WHOLE: Part = { number: 0, transaction: '' };
 
 /**
- * The key of a request whose field `Idempotency-Key` is `text`. The same text with other work, or
- * for another transaction, is refused when it comes to the leader.
+ * Builds a request key from the `Idempotency-Key` header `text`. The leader rejects a standalone
+ * key that is reused for different statements or a different transaction.
  *
- * @throws {QuorliteError} `invalid-request` when it is empty, or too long
+ * @throws {QuorliteError} `invalid-request` if `text` is empty or too long
  */
 export function requestKey(text: string, work: Work, part: Part = WHOLE): RequestKey {
   const { number, transaction } = part;
   const [, client, ...numbers] = NUMBERED.exec(text) ?? [];
   if (client !== undefined) {
     const [first = 0, before = 0, since = 0] = numbers.map(Number);
-    // Nobody has the reply to this request yet: it is kept, whatever the client says.
+    // The client cannot have received this request's response yet, whatever its key claims.
     const received = Math.min(before, first);
     const digest = work.rights === undefined ? '' : digestOf(JSON.stringify(work.rights));
     return { client, number: first + number, received, since, digest };

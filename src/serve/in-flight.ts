@@ -1,6 +1,6 @@
 import { QuorliteError } from '../base/errors.ts';
 
-/** Requests of all protocols that were handed to the database and are not answered yet. */
+/** Counts and limits the pending database requests of all protocols. */
 export class InFlight {
   readonly #max: number;
   #count = 0;
@@ -13,7 +13,7 @@ export class InFlight {
     return this.#count;
   }
 
-  /** Counts what `ask` asks. @throws {QuorliteError} `overloaded`, and nothing was asked */
+  /** Runs `ask` unless the limit is reached. @throws {QuorliteError} `overloaded` */
   async run<T>(ask: () => Promise<T>): Promise<T> {
     if (this.#count >= this.#max) {
       const message = `too many requests in flight (limit ${this.#max}), try again later`;

@@ -1,7 +1,7 @@
 import { AssertionError } from '../base/assert.ts';
 import type { Logger } from '../base/logger.ts';
 
-/** Logs an error that nobody foresaw; a broken invariant ends the process. */
+/** Logs an unexpected error. A failed assertion also terminates the process. */
 export function reportInternal(logger: Logger, cause: unknown): void {
   logger.error?.('Cannot answer a request: an internal error', { error: cause });
   if (!(cause instanceof AssertionError)) return;

@@ -14,7 +14,7 @@ import { RawClient } from './http/raw-client.suite.ts';
 import { PLAIN_OPTIONS, post, setUp } from './http/server.suite.ts';
 import { HttpServer } from './server.ts';
 
-/** Lets the database hold requests until the test lets them go, in any order. */
+/** Blocks database requests until the test releases them, in any order. */
 function hold(database: FakeDatabase): {
   readonly release: ((reply: Reply) => void)[];
   held(count: number): Promise<void>;
@@ -41,7 +41,7 @@ function hold(database: FakeDatabase): {
 
 const PING = 'GET /healthz HTTP/1.1\r\nHost: a\r\n\r\n';
 
-/** Status line and body. */
+/** Reduces a response to its status and body. */
 function short(answer: string): string {
   const [head = '', body = ''] = answer.split('\r\n\r\n');
   return `${head.split('\r\n')[0]?.slice('HTTP/1.1 '.length)} | ${body}`;
@@ -86,8 +86,8 @@ test('HttpServer answers 503 when too many requests of a connection wait', async
   const client = await setup.connect();
   client.write(post('["a"]'));
   await held(1);
-  // They are looked at when the first is answered: one then runs, two wait.
-  // A field that is not plain takes them to Node's server.
+  // After the first response, one of these runs, two are queued, and one is rejected. The TE header
+  // moves them from the fast path to Node's server.
   client.write(post('["a"]', 'TE: trailers\r\n').repeat(4));
   await setup.arrived();
   for (let at = 0; at < 4; at++) {
@@ -118,10 +118,10 @@ test('HttpServer answers 503 when too many requests are in flight', async () => 
 });
 
 for (const path of ['plain', 'node'] as const) {
-  test(`HttpServer lets a slow reader of large answers hurt nobody else, ${path}`, async () => {
+  test(`HttpServer protects other clients from a slow reader, ${path}`, async () => {
     await using setup = await setUp({ untakenBytesMax: 16_000_000 });
     setup.database.onData = () => Promise.resolve(replyOf('1'.repeat(12_000_000)));
-    // A field that is not plain takes the request to Node's server.
+    // The TE header moves the request from the fast path to Node's server.
     const ask = post('["a"]', path === 'plain' ? '' : 'TE: trailers\r\n', '/db/query');
     const slow = await setup.connect();
     slow.socket.pause();
@@ -130,7 +130,7 @@ for (const path of ['plain', 'node'] as const) {
     const other = await setup.connect();
     other.write(ask);
     assert.match(await other.answer(), /^HTTP\/1\.1 503 [^]*too many large answers/);
-    // A write has happened: its answer is never refused.
+    // A write's response is never rejected, because the write has already been committed.
     other.write(post('["b"]'));
     assert.match(await other.answer(), /^HTTP\/1\.1 200/);
     setup.database.onData = () => Promise.resolve(replyOf('1'));
@@ -140,7 +140,7 @@ for (const path of ['plain', 'node'] as const) {
 }
 
 for (const path of ['plain', 'node'] as const) {
-  test(`HttpServer keeps no room for the answer of a client that is gone, ${path}`, async () => {
+  test(`HttpServer reserves no response memory for a disconnected client, ${path}`, async () => {
     await using setup = await setUp({ untakenBytesMax: 1_000_000 });
     const { release, held } = hold(setup.database);
     const client = await setup.connect();
@@ -149,7 +149,7 @@ for (const path of ['plain', 'node'] as const) {
     client.socket.destroy();
     await once(client.socket, 'close');
     const other = await setup.connect();
-    // The server has learned of the end once it has answered what came later.
+    // After this round trip, the server has noticed the disconnect.
     other.write(PING);
     await other.answer();
     release[0]?.(replyOf('1'.repeat(2_000_000)));
@@ -160,7 +160,7 @@ for (const path of ['plain', 'node'] as const) {
   });
 }
 
-test('HttpServer ends the connection that rests for longest when there are too many', async () => {
+test('HttpServer closes the longest-idle connection at the connection limit', async () => {
   await using setup = await setUp({ connectionsMax: 2 });
   const { release, held } = hold(setup.database);
   const first = await setup.connect();
@@ -174,7 +174,7 @@ test('HttpServer ends the connection that rests for longest when there are too m
   first.write(post('["a"]'));
   third.write(post('["b"]'));
   await held(2);
-  // Nobody rests now.
+  // No connection is idle now, so a new one is rejected.
   const fourth = await setup.connect();
   await fourth.closed();
   for (const reply of release) reply(replyOf('{}'));
@@ -208,7 +208,7 @@ test('HttpServer refuses an empty Idempotency-Key, which would protect nothing',
   assert.equal(setup.database.calls.length, 0);
 });
 
-test('HttpServer gives up a client that goes on sending a refused body', async () => {
+test('HttpServer disconnects a client that keeps sending a rejected body', async () => {
   await using setup = await setUp({ bodyBytesMax: 100 });
   const client = await setup.connect();
   client.write('POST /db/execute HTTP/1.1\r\nHost: a\r\nContent-Length: 999999\r\n\r\n');
@@ -221,7 +221,7 @@ for (const [way, fields] of [
   ['plain', ''],
   ['node', 'TE: trailers\r\n'],
 ] as const) {
-  test(`HttpServer gives the room of a body that stalls to others, ${way}`, async (t) => {
+  test(`HttpServer evicts a stalled upload to free memory for others, ${way}`, async (t) => {
     await using setup = await setUp({ bodyBytesTotalMax: 100 });
     const slow = await setup.connect();
     const other = await setup.connect();
@@ -240,20 +240,20 @@ for (const [way, fields] of [
   });
 }
 
-test('HttpServer bounds the bytes of all bodies that are arriving', async () => {
+test('HttpServer limits the total size of incoming bodies', async () => {
   await using setup = await setUp({ bodyBytesTotalMax: 100 });
   const slow = await setup.connect();
   const other = await setup.connect();
   const large = (bytes: number): string => post(`["${'z'.repeat(UNCOUNTED_BYTES + bytes)}"]`);
   slow.write(large(80).slice(0, -1));
-  // The other's body does not fit beside what has arrived by then.
+  // Once the server has buffered the slow body, the second one no longer fits.
   for (let tries = 0; ; tries++) {
     other.write(large(60));
     const answer = await other.answer();
     if (answer.startsWith('HTTP/1.1 503')) break;
     assert.ok(tries < 1_000, 'the slow body never counted');
   }
-  // There is always room for what is not large.
+  // Small bodies are always accepted.
   for (const fields of ['', 'TE: trailers\r\n']) {
     other.write(post(`["${'z'.repeat(60_000)}"]`, fields));
     assert.match(await other.answer(), /^HTTP\/1.1 200/);
@@ -292,7 +292,7 @@ test('HttpServer reads a body that comes byte by byte', async () => {
   assert.equal(call?.kind === 'execute' && call.request.work.statements[0]?.sql, 'blåbær');
 });
 
-test('HttpServer does nothing for a client that leaves in the middle of its body', async () => {
+test('HttpServer discards a request if the client disconnects mid-body', async () => {
   await using setup = await setUp();
   const client = await setup.connect();
   client.write('POST /db/execute HTTP/1.1\r\nHost: a\r\nContent-Length: 50\r\n\r\n["a"');
@@ -302,7 +302,7 @@ test('HttpServer does nothing for a client that leaves in the middle of its body
   assert.equal(setup.database.calls.length, 0);
 });
 
-test('HttpServer survives a client that leaves before its answer', async () => {
+test('HttpServer survives a client that disconnects before the response', async () => {
   await using setup = await setUp();
   const { release, held } = hold(setup.database);
   const client = await setup.connect();
@@ -316,7 +316,7 @@ test('HttpServer survives a client that leaves before its answer', async () => {
   assert.equal(setup.database.calls.length, 1);
 });
 
-test('HttpServer answers what came before garbage, then closes', async () => {
+test('HttpServer responds to the requests before malformed input, then closes', async () => {
   await using setup = await setUp();
   const { release, held } = hold(setup.database);
   const client = await setup.connect();
@@ -331,7 +331,7 @@ test('HttpServer answers what came before garbage, then closes', async () => {
   await client.closed();
 });
 
-test('HttpServer answers 400 to garbage, in a body, too', async () => {
+test('HttpServer responds with 400 to a malformed request or chunked body', async () => {
   await using setup = await setUp();
   const client = await setup.connect();
   client.write('this is no HTTP\r\n\r\n');
@@ -346,7 +346,7 @@ test('HttpServer answers 400 to garbage, in a body, too', async () => {
   assert.equal(setup.database.calls.length, 0);
 });
 
-test('HttpServer answers 431 to a head that is too large', async () => {
+test('HttpServer responds with 431 if the headers are too large', async () => {
   await using setup = await setUp({ headerBytesMax: 8_192 });
   const client = await setup.connect();
   client.write(`GET /db/query?q=${'x'.repeat(10_000)} HTTP/1.1\r\nHost: a\r\n\r\n`);
@@ -367,7 +367,7 @@ test('HttpServer asks for the body after Expect: 100-continue, or refuses it', a
   assert.match(refused, /Connection: close/);
 });
 
-test('HttpServer sends large answers whole, and rows in shared memory', async () => {
+test('HttpServer sends large responses completely, even from shared memory', async () => {
   await using setup = await setUp();
   const row = `{"values":[["${'blåbær 🫐'.repeat(9_000)}"]]}`;
   const bytes = Buffer.from(row);
@@ -386,7 +386,7 @@ test('HttpServer sends large answers whole, and rows in shared memory', async ()
   );
 });
 
-test('HttpServer leaves large answers compact when asked for pretty ones', async () => {
+test('HttpServer does not pretty-print large responses', async () => {
   await using setup = await setUp();
   const client = await setup.connect();
   const ask = async (bytes: number): Promise<string> => {
@@ -407,14 +407,14 @@ test('HttpServer reports the time a request took when asked', async () => {
   assert.equal(call?.kind === 'execute' && call.request.work.format, 257);
 });
 
-test('HttpServer sends Access-Control-Allow-Origin when it has one', async () => {
+test('HttpServer sends Access-Control-Allow-Origin if it is configured', async () => {
   await using setup = await setUp({}, { allowOrigin: 'https://example.com' });
   const client = await setup.connect();
   client.write(post('["a"]'));
   assert.match(await client.answer(), /\r\nAccess-Control-Allow-Origin: https:\/\/example.com\r\n/);
 });
 
-test('HttpServer answers 500 to an error nobody foresaw', async () => {
+test('HttpServer responds with 500 to an unexpected error', async () => {
   await using setup = await setUp();
   setup.database.onData = () => Promise.reject(new TypeError('x is not a function'));
   const client = await setup.connect();
@@ -422,10 +422,10 @@ test('HttpServer answers 500 to an error nobody foresaw', async () => {
   assert.equal(short(await client.answer()), '500 Internal Server Error | x is not a function\n');
 });
 
-/** Routes that tell nothing about data or cluster. */
+/** Routes that need no permission, because they reveal nothing about the data or the cluster. */
 const PUBLIC = ['/', '/healthz', '/health', '/version', '/v2', '/v3'];
 
-test('HttpServer answers nobody without the permissions of a route, on every route', async () => {
+test('HttpServer enforces the permissions of every route', async () => {
   const password = 'x';
   const users = PERMISSIONS.map((missing) => {
     const perms = PERMISSIONS.filter((one) => one !== missing && one !== 'all');
@@ -454,7 +454,7 @@ test('HttpServer answers nobody without the permissions of a route, on every rou
   assert.deepEqual(setup.database.calls, []);
 });
 
-test('HttpServer does nothing for a page of somebody else', async () => {
+test('HttpServer does not execute cross-origin requests', async () => {
   await using setup = await setUp();
   const client = await setup.connect();
   const drop = 'Content-Type: text/plain\r\nOrigin: https://evil.example\r\n';
@@ -483,7 +483,7 @@ test('/status names the process, the server and the version, and has other secti
   assert.equal(await ask('/status?key=disco.mode'), 'dns');
 });
 
-test('stop() lets requests finish, says so, and closes idle connections', async () => {
+test('stop() lets running requests finish and closes idle connections', async () => {
   const setup = await setUp();
   const { release, held } = hold(setup.database);
   const busy = await setup.connect();
@@ -504,7 +504,7 @@ test('stop() lets requests finish, says so, and closes idle connections', async 
   await assert.rejects(RawClient.connect(setup.server.address), { code: 'ECONNREFUSED' });
 });
 
-test('stop() closes what is not finished after its grace', async () => {
+test('stop() closes busy connections after the grace period', async () => {
   const setup = await setUp();
   const { held } = hold(setup.database);
   const client = await setup.connect();
@@ -527,7 +527,7 @@ test('listen() says what to do when the address cannot be used', async () => {
   await assert.rejects(make().listen('4001'), { code: 'address' });
 });
 
-test('listen() listens on IPv6 where there is one', async (t) => {
+test('listen() supports IPv6 if the machine does', async (t) => {
   const probe = connect({ host: '::1', port: 1 });
   const [error] = (await once(probe, 'error')) as [NodeJS.ErrnoException];
   if (error.code !== 'ECONNREFUSED') {

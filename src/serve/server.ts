@@ -54,9 +54,9 @@ import { RequestMeasures } from './monitoring/requests.ts';
 export { DEFAULT_HTTP_LIMITS, type HttpLimits } from './http/limits.ts';
 export { DEFAULT_WRITE_QUEUE, type WriteQueueOptions } from './http/write-queue.ts';
 
-/** What a server is made of. */
+/** The settings and dependencies of the HTTP server. */
 export interface HttpServerOptions extends GateOptions {
-  /** Where `users` can be changed. */
+  /** The user store that the `/users` routes modify. */
   readonly directory: UserDirectory;
   readonly databases: Databases;
   readonly logger: Logger;
@@ -64,11 +64,11 @@ export interface HttpServerOptions extends GateOptions {
   readonly version: string;
   /** Usually `DEFAULT_WRITE_QUEUE`. */
   readonly writeQueue: WriteQueueOptions;
-  /** Further sections of `/status`, by their keys. */
+  /** Returns additional top-level sections for `/status`. */
   readonly sections: StatusSources['sections'];
-  /** Null: connections are not encrypted. */
+  /** Null disables TLS. */
   readonly tls: TlsAcceptor | null;
-  /** What is counted about them; null: this node makes none. */
+  /** Returns the counters of automatic backups, or null if they are not configured. */
   readonly backupCounts: () => BackupCounts | null;
   readonly writeMetrics?: MonitoringSources['writeMore'];
   /** Usually `DEFAULT_HTTP_LIMITS`. */
@@ -78,21 +78,20 @@ export interface HttpServerOptions extends GateOptions {
 /** How often Node looks for requests that take too long; its own default is 30 s. */
 const TIMEOUT_CHECK_MS = 1_000;
 
-/** How often a server that stops closes the connections that have become idle. */
+/** How often idle connections are closed during shutdown. */
 const SWEEP_MS = 100;
 
-/** What a client is told that speaks HTTP where HTTPS is spoken. */
+/** The response to a client that sends plain HTTP to the HTTPS port. */
 const NOT_SECURE = { status: 400, text: 'this port speaks HTTPS: use a URL with https://' };
 
 /**
- * rqlite's HTTP API over a `Database`.
+ * Serves rqlite's HTTP API.
  *
- * Every request goes through one `Router`. It is read from its connection by `PlainConnections` as
- * long as it is an ordinary request for a frequent route; the first other one takes its connection
- * to Node's HTTP server.
+ * Every request goes through one `Router`. `PlainConnections`, the fast path, parses simple
+ * requests for frequently used routes. Any other request moves its connection to Node's server.
  */
 export class HttpServer {
-  /** What there is, by path. */
+  /** All routes, keyed by path. */
   readonly routes: Readonly<Record<string, Route>>;
   /** The gRPC server counts its requests here, too. */
   readonly inFlight: InFlight;
@@ -106,7 +105,7 @@ export class HttpServer {
   readonly #bodies: BodyReader;
   readonly #plain: PlainConnections;
   readonly #measures = new RequestMeasures();
-  /** Clients that follow a database. */
+  /** The active change subscriptions and live queries. */
   readonly #followers = new Set<{ leave(): void }>();
   readonly #changeSockets: ChangeSockets;
   readonly #process = new ProcessMeasures();
@@ -161,15 +160,15 @@ export class HttpServer {
     this.#plain = this.#takePlainConnections();
   }
 
-  /** Where clients connect: what `listen` was given, with the port that was bound. */
+  /** The address passed to `listen`, with the port that was actually bound. */
   get address(): Address {
     return this.#address;
   }
 
   /**
-   * Listens on `host:port`; port 0 is any free one.
+   * Listens on `host:port`. Port 0 selects a free port.
    *
-   * @throws {QuorliteError} `address` when that is not possible
+   * @throws {QuorliteError} `address` if the address is malformed or cannot be bound
    */
   async listen(address: Address): Promise<void> {
     const target = parseAddress(address);
@@ -191,8 +190,8 @@ export class HttpServer {
   }
 
   /**
-   * Takes no more connections, closes the idle ones, lets what is under way finish for at most
-   * `graceMs`, then closes everything. `/readyz` says so meanwhile. A second call waits, too.
+   * Stops accepting connections, closes idle ones, and gives running requests `graceMs` to finish
+   * before closing the rest. `/readyz` fails meanwhile. Repeated calls wait for the same shutdown.
    */
   stop(graceMs: number): Promise<void> {
     this.#stopped ??= this.#stop(graceMs);
@@ -203,12 +202,12 @@ export class HttpServer {
     this.#answers.closeAfterAnswers();
     for (const follower of this.#followers) follower.leave();
     const { promise: closed, resolve } = Promise.withResolvers<void>();
-    // The argument says that it was not listening: nothing to close then.
+    // The callback's only error means that the server was not listening, which is harmless.
     this.#server.close(() => {
       resolve();
     });
     this.#turns.closeIdle();
-    // An answer that has begun, such as a stream, has promised to keep its connection open.
+    // Responses that already started, such as streams, leave their connections open when done.
     const sweep = setInterval(() => this.#turns.closeIdle(), SWEEP_MS);
     const grace = setTimeout(() => {
       this.#options.logger.warn?.('Closing connections with requests under way', {
@@ -235,14 +234,14 @@ export class HttpServer {
       noDelay: true,
       shouldUpgradeCallback: isWebSocket,
     });
-    // Node before 24.9 knows no callback, and would take other upgrades, such as h2c, for ours.
+    // Node before 24.9 lacks this callback and would send all upgrades, such as h2c, here.
     if ('shouldUpgradeCallback' in server) {
       server.on('upgrade', (request, socket, head) => {
         const taker = ChangeSockets.takes(request) ? this.#changeSockets : sockets;
         void taker.accept(request, socket as Socket, head);
       });
     }
-    // Who has closed its half of the connection gets its answers; Node's types do not know this.
+    // Keep responding to half-closed connections. Node's types do not declare this property.
     Object.assign(server, { httpAllowHalfOpen: true });
     server.on('clientError', (error, socket) => {
       this.#onClientError(error, socket as Socket);
@@ -256,7 +255,7 @@ export class HttpServer {
     return server;
   }
 
-  /** Reads connections itself before Node's server does. */
+  /** Intercepts new connections, so that the fast path reads them before Node's server does. */
   #takePlainConnections(): PlainConnections {
     const server = this.#server;
     const { users } = this.#options;
@@ -266,7 +265,7 @@ export class HttpServer {
       limits: this.#options.limits,
       turns: this.#turns,
       room: this.#room,
-      // Node's server asks who sends a long body before it reads that.
+      // Unverified clients' large bodies take Node's path, which authenticates before reading.
       takes: ({ target, sender, bodyBytes }) =>
         this.#router.find(target.path)?.isFrequent === true &&
         (bodyBytes <= UNCOUNTED_BYTES || users.isKnown(sender.authorization)),
@@ -292,7 +291,7 @@ export class HttpServer {
     return plain;
   }
 
-  /** Reads what arrives on `socket` once it is decrypted. */
+  /** Performs the TLS handshake, then serves requests on the decrypted socket. */
   #secure(socket: Socket, tls: TlsAcceptor, plain: PlainConnections): void {
     tls.accept(socket, (accepted) => {
       const reason = accepted.kind === 'secure' ? accepted.problem : accepted.reason;
@@ -308,11 +307,11 @@ export class HttpServer {
   }
 
   #onClientError(error: Error, socket: Socket): void {
-    // Clients that just go away are no news.
+    // Connection resets are routine and not worth logging.
     if (!('code' in error && error.code === 'ECONNRESET')) {
       this.#options.logger.debug?.('A client sent no usable request', { error });
     }
-    // Behind requests that arrived whole, their answers come first.
+    // If complete requests preceded the error, respond to those and then close.
     if (!this.#turns.breakAfterAnswers(socket)) answerClientError(socket, error);
   }
 
@@ -346,13 +345,13 @@ export class HttpServer {
     });
   }
 
-  /** `Expect: 100-continue`: the client asks before it sends a body, so that 413 costs nothing. */
+  /** Handles `Expect: 100-continue`, rejecting an oversized body before the client sends it. */
   #onExpect(request: IncomingMessage, response: ServerResponse): void {
     const declared = Number(request.headers['content-length'] ?? 0);
     const { bodyBytesMax: bytesMax } = this.#options.limits;
     const { path } = parseTarget(request.url ?? '/');
     if (declared > bytesMax && this.#router.find(path)?.hasLongBody !== true) {
-      // Whether the body follows is up to the client: only a new connection is unambiguous.
+      // The client may or may not send the body anyway, so the connection cannot be reused.
       response.shouldKeepAlive = false;
       this.#answers.error(response, refuse(bodyError({ kind: 'too-large', bytesMax })));
       return;

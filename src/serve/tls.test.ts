@@ -51,7 +51,7 @@ async function dial(
 
 const INSERT = post('["INSERT INTO t VALUES(1)"]');
 
-test('HTTPS: requests are answered on one connection, whoever reads them', async () => {
+test('HTTPS: one connection works on the fast path and in the Node.js server', async () => {
   await using setup = await start();
   await using client = await dial(setup);
   // The first two are read by `PlainConnections`, what follows by Node's server.
@@ -77,7 +77,7 @@ test('HTTPS: bodies of several megabytes, whole or in chunks', async () => {
   assert.match(await client.answer(), /^HTTP\/1.1 200 OK\r\n/);
 });
 
-test('HTTPS: a client of HTTP/1.0 gets its answer and the end of the connection', async () => {
+test('HTTPS: an HTTP/1.0 connection is closed after the response', async () => {
   await using setup = await start();
   await using client = await dial(setup);
   client.write('GET /db/query?q=SELECT%201 HTTP/1.0\r\n\r\n');
@@ -97,7 +97,7 @@ test('HTTPS: WebSockets work, as wss://', async () => {
   await once(socket, 'close');
 });
 
-test('HTTPS: who speaks plain HTTP is told to use https', async () => {
+test('HTTPS: a plain HTTP client is told to use https', async () => {
   await using setup = await start();
   await using client = await setup.connect();
   client.write('GET /status HTTP/1.1\r\nHost: a\r\n\r\n');
@@ -108,7 +108,7 @@ test('HTTPS: who speaks plain HTTP is told to use https', async () => {
   await client.closed();
 });
 
-test('HTTPS: a client that needs a certificate is told what is wrong with it', async () => {
+test('HTTPS: a rejected client certificate is reported with the reason', async () => {
   await using setup = await start({ verifyClient: true, verifyCommonName: 'app' });
   const ask = async (issued: Partial<Issued>, session?: Buffer): Promise<string> => {
     await using client = await dial(setup, { ...issued, ...(session && { session }) });
@@ -127,7 +127,7 @@ test('HTTPS: a client that needs a certificate is told what is wrong with it', a
   assert.equal(setup.database.calls.length, 1);
 });
 
-test('HTTPS: a session that is resumed does not replace a certificate', async () => {
+test('HTTPS: resuming a session does not bypass the client certificate check', async () => {
   await using setup = await start({ verifyClient: true });
   await using first = await dial(setup);
   const [session] = (await once(first.socket, 'session')) as [Buffer];
@@ -136,7 +136,7 @@ test('HTTPS: a session that is resumed does not replace a certificate', async ()
   assert.match(await second.answer(), /^HTTP\/1.1 403 /);
 });
 
-test('HTTPS: connections count before their handshake, which has a time limit', async () => {
+test('HTTPS: pending handshakes count as connections and time out', async () => {
   await using setup = await start({ timeoutMs: 50, limits: { connectionsMax: 2 } });
   const idle = [await setup.connect(), await setup.connect()];
   await using client = await dial(setup);
@@ -147,7 +147,7 @@ test('HTTPS: connections count before their handshake, which has a time limit', 
   assert.match(await client.answer(), /^HTTP\/1.1 200 OK\r\n/);
 });
 
-test('HTTPS: a server that stops does not wait for handshakes', async () => {
+test('HTTPS: stop() does not wait for pending handshakes', async () => {
   await using setup = await start();
   await using client = await setup.connect();
   await setup.server.stop(60_000);

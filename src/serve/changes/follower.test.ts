@@ -11,7 +11,7 @@ import type { Database } from '../../db/database.ts';
 import { get, setUp } from '../http/server.suite.ts';
 import { Follower } from './follower.ts';
 
-/** A database whose next change is a statement in the entry 7. */
+/** Creates a fake database whose next change is a schema change at log index 7. */
 function databaseWith(changed: Promise<unknown>): Database {
   const writer = new ChangesWriter(1e9);
   writer.schema('CREATE TABLE t(a)');
@@ -30,7 +30,7 @@ function databaseWith(changed: Promise<unknown>): Database {
   return { changes } as unknown as Database;
 }
 
-test('who may not read any more when a change comes does not get it', async () => {
+test('a subscriber that loses read permission receives no further changes', async () => {
   const { promise, resolve } = Promise.withResolvers<void>();
   let access = FULL_ACCESS;
   const follower = new Follower({
@@ -50,7 +50,7 @@ test('who may not read any more when a change comes does not get it', async () =
   assert.equal(await follower.next(), null);
 });
 
-test('GET /db/changes says by its status what is wrong', async () => {
+test('GET /db/changes reports invalid requests with an HTTP status', async () => {
   await using setup = await setUp();
   const wrong = await get(setup, '/db/changes?since=now');
   assert.equal(wrong.status, 400);
@@ -77,7 +77,7 @@ test('a WebSocket gets a message for each transaction', async () => {
   assert.match(error.message, /400/);
 });
 
-test('next() gives no id to resume from within a transaction', async () => {
+test('next() returns no resume id in the middle of a transaction', async () => {
   const database = { changes: splitChanges } as unknown as Database;
   const follower = new Follower({
     database,

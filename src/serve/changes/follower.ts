@@ -10,37 +10,37 @@ import {
 import type { Database } from '../../db/database.ts';
 import { checkPermissions } from '../gate.ts';
 
-/** So often a client without news hears that all is well, and where it is. */
+/** Interval at which an idle subscriber receives a keep-alive with its current position. */
 export const KEEP_ALIVE_MS = 15_000;
 
-/** What a client wants to follow. */
+/** A client's subscription to the changes of a database. */
 export interface Followed {
   readonly database: Database;
   readonly name: string;
-  /** The id of the last transaction that it has; empty: it wants those from now on. */
+  /** The id of the last transaction that the client received. Empty for new changes only. */
   readonly since: string;
-  /** Empty: all. */
+  /** The tables to report changes for. Empty means all tables. */
   readonly tables: readonly string[];
   /** All integers are bigints, so that a number is always a REAL. */
   readonly bigints?: boolean;
-  /** What it may do by now. @throws {QuorliteError} `unauthorized` */
+  /** Returns the client's current permissions. @throws {QuorliteError} `unauthorized` */
   readonly access: () => Access | Promise<Access>;
 }
 
-/** What a client is told at a time. */
+/** One batch of changes for a subscriber. */
 export interface News {
   readonly transactions: readonly ChangedTransaction[];
-  /** Without transactions: where to go on; null: where the client is. */
+  /** The resume position to send if there are no transactions. Null keeps the previous one. */
   readonly id: string | null;
   readonly index: number;
 }
 
-/** Gives a client the changes of a database, transaction by transaction, until it leaves. */
+/** Reads the changes of a database for one subscriber, transaction by transaction. */
 export class Follower {
   readonly #followed: Followed;
   readonly #reader = new WaitingReader();
   readonly #transactions: TransactionReader;
-  /** Before it the client is further than `#after` says. */
+  /** The log index that the client resumed from. Earlier positions are never sent to it. */
   readonly #start: number;
   #after: number | null;
 
@@ -58,13 +58,13 @@ export class Follower {
     this.#transactions = new TransactionReader(start, wantsTables(tables), followed.bigints);
   }
 
-  /** Ends it: what `next` waits for is not wanted any more. */
+  /** Ends the subscription and cancels the wait of a pending `next`. */
   leave(): void {
     this.#reader.leave();
   }
 
   /**
-   * What comes next, after some seconds without a change an empty list; null after `leave`.
+   * Waits for the next changes. Returns an empty batch on timeout, and null after `leave`.
    *
    * @throws {QuorliteError} `not-kept`, `unauthorized`
    */
@@ -73,7 +73,7 @@ export class Follower {
     if (this.#reader.isGone) return null;
     const request = { after: this.#after, timeoutMs, reader: this.#reader };
     const { records, through } = await database.changes(request);
-    // Who could read them when the wait began may not do so any more.
+    // The client may have lost its read permission during the wait.
     checkReadsAll(await access(), name);
     this.#after = through;
     const transactions = records.flatMap((record) => [...this.#transactions.read(record)]);
@@ -84,8 +84,8 @@ export class Follower {
 }
 
 /**
- * Old rows stand under the name that their table had, which may be that of another one by now, or
- * of a view: rights on single tables are not enough.
+ * Requires read access to the whole database. Per-table rights are not enough: the history uses
+ * past table names, which may now belong to a different table or view.
  *
  * @throws {QuorliteError} `unauthorized`
  */

@@ -14,17 +14,17 @@ import { readTyped } from '../../result/typed-reader.ts';
 
 const FORMAT = formatToNumber({ ...PLAIN_FORMAT, protocol: 'typed' });
 
-/** Limit of one run. */
+/** Time limit for one run of a live query. */
 const READ_MS = 10_000;
 
-/** Differences that a client has not taken: a slower one has to begin anew. */
+/** Limits on queued updates per client. A client that exceeds them must subscribe again. */
 const WAITING_MAX = 1000;
 const WAITING_BYTES_MAX = 33_554_432;
 
 /** Clients send no parameters. */
 type Queries = LiveQueries<readonly string[]>;
 
-/** Databases are followed together for all clients of this node. */
+/** The live queries of each database, shared by all clients of this node. */
 const followed = new WeakMap<Database, Queries>();
 
 function queriesOf(database: Database): Queries {
@@ -49,7 +49,7 @@ function queriesOf(database: Database): Queries {
   return queries;
 }
 
-/** What a client is told of the result of `sql`, until it leaves. */
+/** One client's subscription to a live query, with its queue of pending updates. */
 export class LiveResult {
   readonly #waiting: { readonly change: LiveChange; readonly bytes: number }[] = [];
   #error: Error | null = null;
@@ -82,7 +82,7 @@ export class LiveResult {
     this.#wake();
   }
 
-  /** The next difference, or null after `timeoutMs` and after `leave`. @throws when it has ended */
+  /** Returns the next update, or null on timeout or after `leave`. @throws if the query failed */
   async next(timeoutMs: number): Promise<LiveChange | null> {
     if (this.#waiting.length === 0 && this.#error === null && !this.#isOver) {
       const { promise, resolve } = Promise.withResolvers<void>();
@@ -106,7 +106,7 @@ export class LiveResult {
   }
 }
 
-/** `{"added":[…],"changed":[…],"removed":[…]}`, with values as in changes. */
+/** Encodes an update as `{"added":[…],"changed":[…],"removed":[…]}`. */
 export function liveJson({ added, changed, removed }: LiveChange): string {
   const list = (rows: readonly LiveRow[]): string => `[${rows.map(rowJson).join()}]`;
   return `{"added":${list(added)},"changed":${list(changed)},"removed":${list(removed)}}`;

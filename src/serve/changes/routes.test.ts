@@ -45,7 +45,7 @@ test('live queries and requests for records end when the right to read is revoke
   assert.match(text, /^data: .*\n\nevent: error\ndata: \{"code":"unauthorized"/);
 });
 
-test('a server that stops does not wait for the connection of a stream', async (t) => {
+test('stop() does not wait for the connection of an event stream', async (t) => {
   await using setup = await setUp();
   setup.database.changes = () => new Promise(() => {});
   t.mock.method(LiveResult.prototype, 'next', () => Promise.resolve(CHANGE), { times: 1 });

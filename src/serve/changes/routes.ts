@@ -11,21 +11,21 @@ import type { Answers } from '../http/response.ts';
 import { checkReadsAll, Follower, KEEP_ALIVE_MS, type News } from './follower.ts';
 import { liveJson, LiveResult } from './live.ts';
 
-/** A client whose connection broke tries again after so long. */
+/** How long a client should wait before it reconnects. */
 const RETRY_MS = 1000;
 
-/** A first result takes no longer. */
+/** Maximum wait for the first result of a live query. */
 const FIRST_MS = 30_000;
 
-/** What the routes need. */
+/** Dependencies of the change routes. */
 export interface ChangeRoutesOptions {
   readonly answers: Answers;
   readonly gate: Gate;
-  /** Those that are under way. */
+  /** The active subscriptions, which the server ends when it stops. */
   readonly followers: Set<{ leave(): void }>;
 }
 
-/** `GET /db/changes`: the rows that are changed, as events or in pieces for programs of ours. */
+/** `GET /db/changes`: row changes as server-sent events, or as binary records for our client. */
 export function changeRoutes(options: ChangeRoutesOptions): Readonly<Record<string, Route>> {
   const events = eventsHandler(options);
   const records = recordsHandler(options);
@@ -49,7 +49,7 @@ function eventsHandler({ answers, gate, followers }: ChangeRoutesOptions): Handl
     response.whenLeft(() => {
       follower.leave();
     });
-    // What is wrong with the request is told by the status.
+    // Read once before sending headers, so that an invalid request gets an HTTP error status.
     const first = await follower.next(0);
     if (exchange.method === 'HEAD') {
       answers.empty(response, 200);
@@ -60,7 +60,7 @@ function eventsHandler({ answers, gate, followers }: ChangeRoutesOptions): Handl
       const fields = { contentType: 'text/event-stream', index: first?.index ?? 0 };
       await answers.stream(response, fields, Readable.from(eventsOf(follower, first)));
     } catch {
-      // The client has left.
+      // The client disconnected.
     } finally {
       follower.leave();
       followers.delete(follower);
@@ -68,7 +68,7 @@ function eventsHandler({ answers, gate, followers }: ChangeRoutesOptions): Handl
   };
 }
 
-/** The result of the read `q`, and then how it changes. */
+/** Streams the result of the query in parameter `q`, followed by its updates. */
 function liveHandler({ answers, gate, followers }: ChangeRoutesOptions): Handler {
   return async ({ access, database, method, name, parameters, response, sender }) => {
     checkReadsAll(access, name);
@@ -88,7 +88,7 @@ function liveHandler({ answers, gate, followers }: ChangeRoutesOptions): Handler
         await answers
           .stream(response, { contentType: 'text/event-stream' }, Readable.from(events))
           .catch(() => {
-            // The client has left.
+            // The client disconnected.
           });
       }
     } finally {
@@ -126,7 +126,7 @@ async function* eventsOf(follower: Follower, first: News | null): AsyncGenerator
         const id = transaction.id === null ? '' : `id: ${transaction.id}\n`;
         yield `${id}data: ${transactionJson(transaction)}\n\n`;
       }
-      // Without data it is no event, but says where to go on.
+      // A message without `data` fires no event, but its `id` updates the resume position.
       if (news.transactions.length === 0) yield news.id === null ? ':\n\n' : `id: ${news.id}\n\n`;
     }
   } catch (cause) {
@@ -134,7 +134,7 @@ async function* eventsOf(follower: Follower, first: News | null): AsyncGenerator
   }
 }
 
-/** The next records as they are kept, for clients of ours: one answer for each request. */
+/** Long polling for the quorlite client: responds with the next change records in binary form. */
 function recordsHandler({ answers, gate }: ChangeRoutesOptions): Handler {
   return async (exchange) => {
     const { access, database, name, parameters, response } = exchange;

@@ -15,18 +15,18 @@ import { parseParameters } from '../http/parameters.ts';
 import { namespaceOf } from '../http/router.ts';
 import { checkReadsAll, Follower, type News } from './follower.ts';
 
-/** Clients send nothing that is read. */
+/** Messages from clients are ignored, so the limit is small. */
 const MESSAGE_BYTES_MAX = 1024;
 
-/** RFC 6455, section 7.4.1. */
+/** WebSocket close codes: RFC 6455, section 7.4.1. */
 const GOING_AWAY = 1001;
 const INTERNAL_ERROR = 1011;
 
-/** What connections need of the server that they are part of. */
+/** The server components that change subscriptions use. */
 export interface ChangeSocketsOptions {
   readonly databases: Databases;
   readonly gate: Gate;
-  /** Those that are under way. */
+  /** The active subscriptions, which the server ends when it stops. */
   readonly followers: Set<{ leave(): void }>;
 }
 
@@ -43,12 +43,12 @@ export class ChangeSockets {
     this.#options = options;
   }
 
-  /** Whether a request is for this, and not for Hrana. */
+  /** Returns whether an upgrade request is for the change stream rather than for Hrana. */
   static takes({ url = '' }: IncomingMessage): boolean {
     return /^(?:\/dev\/[^/]*)?\/db\/changes$/.test(parseTarget(url).path);
   }
 
-  /** Takes over a connection, or ends it. */
+  /** Upgrades the connection to a WebSocket, or closes it with an HTTP error. */
   async accept(request: IncomingMessage, socket: Socket, head: Buffer): Promise<void> {
     try {
       const follower = await this.#follow(request);
@@ -86,7 +86,7 @@ export class ChangeSockets {
     client.on('close', () => {
       follower.leave();
     });
-    // It closes by itself then.
+    // The WebSocket closes itself after an error.
     client.on('error', () => {});
     try {
       for (let news = first; news !== null; news = await follower.next()) {
@@ -104,7 +104,7 @@ export class ChangeSockets {
   }
 }
 
-/** Resolves when the client has taken enough of what was sent. */
+/** Sends a message and resolves once it is written to the socket, which provides backpressure. */
 function send(client: WebSocket, text: string): Promise<void> {
   return new Promise((resolve, reject) => {
     client.send(text, (error) => {

@@ -19,7 +19,7 @@ function textOf(json: Json): string {
   return json.map((piece) => Buffer.from(piece).toString()).join('');
 }
 
-test('the answer to a batch has few pieces, and long results are not copied', async () => {
+test('a batch response merges small chunks and does not copy large results', async () => {
   const stream = { run: () => Promise.resolve(RESULTS) } as unknown as Stream;
   const batch = { type: 'batch', batch: { steps: [] } };
   const { json } = await answer({ stream, texts: new StoredTexts() }, batch, false);
@@ -31,7 +31,7 @@ test('the answer to a batch has few pieces, and long results are not copied', as
   assert.deepEqual(result['step_errors']?.slice(999), [null, error, null]);
 });
 
-test('entriesOf() has few pieces, and long results are not copied', () => {
+test('entriesOf() merges small chunks and does not copy large results', () => {
   const json = entriesOf(RESULTS);
   assert.equal(json.length, 3);
   assert.equal(json[1], LONG);

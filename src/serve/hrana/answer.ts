@@ -1,4 +1,4 @@
-/** Answers the requests of a stream, which are the same over HTTP and WebSocket. */
+/** Handles the requests of a Hrana stream, for both HTTP and WebSocket. */
 
 import type { HranaResult } from '../../result/hrana-results.ts';
 import { JsonBytes } from '../../result/json-bytes.ts';
@@ -9,30 +9,26 @@ import type { JsonObject } from './json.ts';
 import type { StoredTexts } from './stored-texts.ts';
 import type { Stream } from './stream.ts';
 
-/** JSON in pieces, texts in ASCII. */
+/** A JSON document as a list of chunks. String chunks must be ASCII. */
 export type Json = readonly (string | Uint8Array)[];
 
-/** Longer parts of an answer are pieces by themselves, and not copied. */
+/** Response parts larger than this stay separate chunks, to avoid copying them. */
 const COPIED_BYTES_MAX = 16_384;
 
-/** What a request belongs to. */
+/** The state that a request runs in. */
 export interface Context {
   readonly stream: Stream;
-  /** Those that it may name. */
+  /** The stored SQL texts that the request can refer to by id. */
   readonly texts: StoredTexts;
 }
 
-/** `json` is the response, or an Error. */
+/** The result of a request. `json` holds a Hrana response or a Hrana `Error`. */
 export interface Answer {
   readonly isError: boolean;
   readonly json: Json;
 }
 
-/**
- * Carries out one request.
- *
- * @throws {QuorliteError} when the database refuses
- */
+/** Executes one request. @throws {QuorliteError} if the database rejects it */
 export async function answer(
   context: Context,
   request: JsonObject,
@@ -46,12 +42,12 @@ export async function answer(
   }
 }
 
-/** An error of a request. */
+/** Builds an error response. */
 export function failed(code: string, { message }: Error): Answer {
   return { isError: true, json: [errorJson(code, message)] };
 }
 
-/** Hrana's `Error`. */
+/** Encodes a Hrana `Error` object. */
 export function errorJson(code: string, message: string): string {
   return escapedJson({ message, code });
 }
@@ -96,7 +92,7 @@ async function carryOut(
   }
 }
 
-/** A response that says no more than its type. */
+/** Builds a success response that contains only its type. */
 export function done(type: string): Answer {
   return { isError: false, json: [`{"type":"${type}"}`] };
 }
@@ -130,7 +126,7 @@ function* elementsOf(
   }
 }
 
-/** The entries of a cursor, each with its line's end. */
+/** Encodes results as newline-terminated cursor entries. */
 export function entriesOf(results: readonly HranaResult[]): Json {
   return joined(function* parts() {
     for (const [step, { kind, json }] of results.entries()) {
@@ -140,7 +136,7 @@ export function entriesOf(results: readonly HranaResult[]): Json {
   });
 }
 
-/** Few pieces: with one for each part, a batch of many statements would hold up the event loop. */
+/** Merges small parts. With one chunk per part, a large batch would block the event loop. */
 function joined(parts: () => Iterable<Json[number]>): Json {
   const pieces: Uint8Array[] = [];
   let json = new JsonBytes();

@@ -1,4 +1,4 @@
-/** A client's statements as the database takes them. */
+/** Converts Hrana statements and batches to the database's types. */
 
 import type { Condition, Statement, Value } from '../../command/command.ts';
 import { CONDITION_DEPTH_MAX } from '../../command/limits.ts';
@@ -10,23 +10,23 @@ import type { StoredTexts } from './stored-texts.ts';
 const INT64_MIN = -(2n ** 63n);
 const INT64_MAX = 2n ** 63n - 1n;
 
-/** Clients send the same text again and again; to split it takes some microseconds. */
+/** The last SQL text up to this length is cached: clients repeat it, and splitting takes time. */
 const REMEMBERED_LENGTH_MAX = 1_000;
 let last = { sql: 'SELECT 1', statement: 'SELECT 1' };
 
-/** One for all statements: it takes half as long to hand a large batch to a thread then. */
+/** Sharing one empty array halves the time to send a large batch to a worker thread. */
 const NO_VALUES: readonly never[] = [];
 
-/** What a client asks to be executed. */
+/** The statements of one Hrana request. */
 export interface Batch {
   readonly statements: readonly Statement[];
-  /** At least one statement is to give its rows. */
+  /** Whether at least one statement must return its rows. */
   readonly wantsRows: boolean;
-  /** All or nothing: the results end with the first error. Missing: each stands by itself. */
+  /** If true, the first error rolls back all statements. By default they are independent. */
   readonly isAtomic?: boolean;
 }
 
-/** Hrana's `Batch`. With `atomic`, which is ours, it happens as a whole. @throws {HranaError} */
+/** Parses a Hrana `Batch`, including quorlite's `atomic` extension. @throws {HranaError} */
 export function readBatch(given: unknown, texts: StoredTexts): Batch {
   let wantsRows = false;
   const { steps, atomic } = objectOf(given, 'batch');
@@ -43,7 +43,8 @@ export function readBatch(given: unknown, texts: StoredTexts): Batch {
 }
 
 /**
- * Hrana's `Stmt`, as a batch of one. With `script`, which is ours, its text may have several.
+ * Parses a Hrana `Stmt` into a batch of one. With quorlite's `script` extension, the SQL text may
+ * contain several statements.
  *
  * @throws {HranaError}
  */
@@ -62,7 +63,7 @@ export function readStatement(
   return { statements: [{ sql, positional, named }], wantsRows: stmt['want_rows'] !== false };
 }
 
-/** The only statement of `sql`. @throws {HranaError} when there is none, or more than one */
+/** Returns the single statement in `sql`. @throws {HranaError} unless there is exactly one */
 export function oneStatement(sql: string): string {
   if (sql === last.sql) return last.statement;
   const statements = splitScript(sql);
@@ -105,7 +106,7 @@ function readInteger(digits: string): bigint {
 }
 
 function readCondition(given: unknown, depth: number): Condition {
-  // The database says what the limit is.
+  // Stop recursing. `checkWork` later rejects the request for exceeding the depth limit.
   if (depth > CONDITION_DEPTH_MAX) return { kind: 'autocommit' };
   const condition = objectOf(given, 'a condition');
   const { type } = condition;

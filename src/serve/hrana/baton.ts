@@ -1,6 +1,6 @@
 /**
- * A baton is all that there is of a stream between two HTTP requests: any node can go on with it.
- * Nobody else can name its transaction, whose name is random.
+ * A baton holds the entire state of a stream between two HTTP requests, so any node can continue
+ * the stream. Transaction names are random, so other clients cannot guess them.
  */
 
 import type { Context } from './answer.ts';
@@ -9,7 +9,7 @@ import { arrayOf, type JsonObject, numberOf, objectOf, textOf } from './json.ts'
 import { StoredTexts } from './stored-texts.ts';
 import type { OpenTransaction } from './stream.ts';
 
-/** Null when a new stream would be the same. */
+/** Encodes the stream's state. Returns null if the stream is closed or has no state. */
 export function batonOf({ stream, texts }: Context): string | null {
   const { isClosed, transaction } = stream;
   const { entries } = texts;
@@ -17,7 +17,7 @@ export function batonOf({ stream, texts }: Context): string | null {
   return Buffer.from(JSON.stringify({ transaction, entries })).toString('base64url');
 }
 
-/** What a baton says. @throws {HranaError} when it is none of ours */
+/** Decodes a baton. @throws {HranaError} if it is malformed */
 export function readBaton(baton: unknown): {
   readonly transaction: OpenTransaction | null;
   readonly texts: StoredTexts;

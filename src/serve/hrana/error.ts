@@ -1,7 +1,7 @@
-/** An error that ends one request of a stream and nothing else. */
+/** An error that fails one request without closing its stream. */
 export class HranaError extends Error {
   override readonly name = 'HranaError';
-  /** As libSQL names it, where it has a name. */
+  /** The error code. It matches libSQL's where libSQL has an equivalent. */
   readonly code: string;
 
   constructor(code: string, message: string) {
@@ -10,7 +10,7 @@ export class HranaError extends Error {
   }
 }
 
-/** The request is not what Hrana's specification says. */
+/** Creates the error for a request that violates the Hrana specification. */
 export function malformed(what: string): HranaError {
   return new HranaError('INVALID_REQUEST', `Malformed request: ${what}`);
 }

@@ -1,15 +1,15 @@
-/** Parts of a client's JSON. All of them throw a `HranaError` for what is not there. */
+/** Type checks for JSON from clients. Each throws a `HranaError` if a value has the wrong type. */
 
 import { checkJson } from '../http/json-text.ts';
 import { malformed } from './error.ts';
 
-/** A JSON object whose members are not known yet. */
+/** A JSON object whose members have not been validated. */
 export type JsonObject = Readonly<Record<string, unknown>>;
 
 /**
- * What a client has sent: the text of one object.
+ * Parses a client message that must be a JSON object.
  *
- * @throws {QuorliteError} when it has more parts than a request may have
+ * @throws {QuorliteError} if the JSON exceeds the limits of `checkJson`
  */
 export function parseObject(bytes: Buffer, what: string): JsonObject {
   const text = bytes.toString();
@@ -21,27 +21,27 @@ export function parseObject(bytes: Buffer, what: string): JsonObject {
   }
 }
 
-/** An object. */
+/** Returns `value` if it is an object. `what` names the value in the error message. */
 export function objectOf(value: unknown, what: string): JsonObject {
   if (typeof value === 'object' && value !== null && !Array.isArray(value))
     return value as JsonObject;
   throw malformed(`${what} must be an object`);
 }
 
-/** An array; missing and null are an empty one. */
+/** Returns `value` if it is an array. Undefined and null count as an empty array. */
 export function arrayOf(value: unknown, what: string): readonly unknown[] {
   if (Array.isArray(value)) return value as readonly unknown[];
   if (value === undefined || value === null) return [];
   throw malformed(`${what} must be an array`);
 }
 
-/** A string. */
+/** Returns `value` if it is a string. */
 export function textOf(value: unknown, what: string): string {
   if (typeof value === 'string') return value;
   throw malformed(`${what} must be a string`);
 }
 
-/** A count or an id: an integer from 0 on. */
+/** Returns `value` if it is a non-negative integer. */
 export function numberOf(value: unknown, what: string): number {
   if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
   throw malformed(`${what} must be an integer`);

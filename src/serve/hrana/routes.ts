@@ -16,7 +16,7 @@ import { HranaError } from './error.ts';
 import { arrayOf, type JsonObject, objectOf, parseObject } from './json.ts';
 import { readsOf, Stream } from './stream.ts';
 
-/** What the routes need. */
+/** Dependencies of the Hrana routes. */
 export interface HranaRoutesOptions {
   readonly answers: Answers;
   readonly inFlight: InFlight;
@@ -24,13 +24,13 @@ export interface HranaRoutesOptions {
   readonly version: string;
 }
 
-/** Clients compare the whole field. */
+/** No charset parameter: clients compare the header value exactly. */
 const contentType = 'application/json';
 
-/** Answers a request of a stream. */
+/** Handles one HTTP request on a stream and returns the response body. */
 type Respond = (context: Context, body: JsonObject) => Promise<Json>;
 
-/** Routes of Hrana; whether a version is there is asked with `GET`. */
+/** The Hrana routes. Clients use `GET /v2` and `GET /v3` to detect supported versions. */
 export function hranaRoutes(options: HranaRoutesOptions): Readonly<Record<string, Route>> {
   const { answers, version } = options;
   const text =
@@ -39,7 +39,7 @@ export function hranaRoutes(options: HranaRoutesOptions): Readonly<Record<string
       answers.text(response, 200, said);
     };
   const ofStream = (respond: Respond): Route => ({
-    // What writes needs `execute` besides.
+    // Writes also need `execute`, which the stream checks.
     permissions: ['query'],
     methods: { POST: streamHandler(options, respond) },
     isFrequent: true,
@@ -55,7 +55,7 @@ export function hranaRoutes(options: HranaRoutesOptions): Readonly<Record<string
   };
 }
 
-/** After a status that is no success the client has no stream any more. */
+/** Creates a handler for stream requests. An HTTP error status ends the stream for the client. */
 function streamHandler({ answers, inFlight }: HranaRoutesOptions, run: Respond): Handler {
   return async (exchange) => {
     const { parameters, response, database } = exchange;
@@ -79,7 +79,7 @@ function streamHandler({ answers, inFlight }: HranaRoutesOptions, run: Respond):
         key,
       });
       const json = await run({ stream, texts }, body);
-      // Nobody will know the name of its transaction.
+      // The client disconnected and will never get the baton, so roll back its transaction.
       if (reader.isGone) stream.close();
       answers.pieces(response, 200, { contentType, ...stream.seen }, json);
     } catch (cause) {
@@ -114,14 +114,14 @@ async function runPipeline(context: Context, body: JsonObject): Promise<Json> {
   return [`{${headOf(context)},"results":[`, ...results.flat(), ']}'];
 }
 
-/** `POST /v3/cursor`: a batch, and its results as entries, a line each. */
+/** `POST /v3/cursor`: runs a batch and returns its results as one JSON entry per line. */
 async function runCursor(context: Context, body: JsonObject): Promise<Json> {
   const batch = readBatch(body['batch'], context.texts);
   const results = await context.stream.run(batch, { mayStayOpen: true, kind: 'cursor' });
   return [`{${headOf(context)}}\n`, ...entriesOf(results)];
 }
 
-/** Any node can go on with a stream, so none is named. */
+/** Encodes the baton. `base_url` is null because any node can continue a stream. */
 function headOf(context: Context): string {
   return `"baton":${JSON.stringify(batonOf(context))},"base_url":null`;
 }

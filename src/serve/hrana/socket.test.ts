@@ -17,7 +17,7 @@ const RESULT = '\u001er{"cols":[],"rows":[],"affected_row_count":1,"last_insert_
 const ENTRIES =
   '\u001er"cols":[]}\n{"type":"row","row":[]}\n{"type":"step_end"}\u001ee{"message":"no"}';
 
-/** A client that says what it wants and hears all that comes. */
+/** A WebSocket test client that sends requests and records all incoming messages. */
 class Client implements AsyncDisposable {
   readonly socket: WebSocket;
   readonly #heard: unknown[] = [];
@@ -44,7 +44,7 @@ class Client implements AsyncDisposable {
       this.socket.send(JSON.stringify({ type: 'request', request_id: ++this.#requests, request }));
   }
 
-  /** The next `count` messages. */
+  /** Waits for the next `count` messages and returns them. */
   async hear(count: number): Promise<unknown[]> {
     while (this.#heard.length < count) {
       const { promise, resolve } = Promise.withResolvers<void>();
@@ -66,7 +66,7 @@ function execute(stream: number, sql: string | number): object {
   return { type: 'execute', stream_id: stream, stmt };
 }
 
-/** The statements that reached the database, and transactions that it was to forget. */
+/** Returns the SQL and the `abandon` calls that the database received. */
 function askedOf({ database }: Setup): unknown[] {
   return database.calls.map((call) => {
     if (call.kind === 'abandon') return call;
@@ -74,12 +74,12 @@ function askedOf({ database }: Setup): unknown[] {
   });
 }
 
-/** What the ids of answers are. */
+/** Returns the request id of each response. */
 function idsOf(heard: readonly unknown[]): unknown[] {
   return heard.map((message) => (message as { readonly request_id: number }).request_id);
 }
 
-test('HranaSocket answers a client that does not wait', async () => {
+test('HranaSocket responds to pipelined requests', async () => {
   await using setup = await setUp();
   setup.database.onData = () => Promise.resolve(replyOf(RESULT));
   await using client = await Client.connect(setup);
@@ -89,7 +89,7 @@ test('HranaSocket answers a client that does not wait', async () => {
     { type: 'open_stream', stream_id: 0 },
     { type: 'store_sql', sql_id: 1, sql: 'INSERT INTO t VALUES (1)' },
     execute(0, 1),
-    // The text was there when the client named it.
+    // Closing the stored text must not affect the earlier request that uses it.
     { type: 'close_sql', sql_id: 1 },
     { type: 'close_stream', stream_id: 0 },
     execute(0, 'SELECT 1'),
@@ -113,7 +113,7 @@ test('HranaSocket answers a client that does not wait', async () => {
   assert.deepEqual(askedOf(setup), ['INSERT INTO t VALUES (1)']);
 });
 
-test('HranaSocket keeps the order of a stream, and lets no stream wait for another', async () => {
+test('HranaSocket runs each stream in order and different streams concurrently', async () => {
   await using setup = await setUp();
   const replies: ((reply: Reply) => void)[] = [];
   setup.database.onData = () => new Promise((resolve) => replies.push(resolve));
@@ -135,7 +135,7 @@ test('HranaSocket keeps the order of a stream, and lets no stream wait for anoth
   assert.deepEqual(askedOf(setup).at(-1), 'INSERT INTO b');
 });
 
-test('HranaSocket gives the entries of a cursor in pieces', async () => {
+test('HranaSocket returns cursor entries incrementally', async () => {
   await using setup = await setUp();
   setup.database.onData = () => Promise.resolve(replyOf(ENTRIES));
   await using client = await Client.connect(setup);
@@ -165,7 +165,7 @@ test('HranaSocket gives the entries of a cursor in pieces', async () => {
   });
 });
 
-test('HranaSocket takes the transaction of a client back that leaves', async () => {
+test('HranaSocket rolls back the transaction of a disconnected client', async () => {
   await using setup = await setUp();
   const { database } = setup;
   database.onData = () => Promise.resolve(replyOf(RESULT, 't1'));
@@ -178,7 +178,7 @@ test('HranaSocket takes the transaction of a client back that leaves', async () 
   assert.equal(await abandoned.promise, 't1');
 });
 
-test('HranaSocket ends a connection that says nothing sensible', async () => {
+test('HranaSocket closes the connection after a malformed message', async () => {
   await using setup = await setUp();
   for (const message of ['{', '{"type":"request"}', Buffer.from('{}')]) {
     await using client = await Client.connect(setup);
@@ -188,7 +188,7 @@ test('HranaSocket ends a connection that says nothing sensible', async () => {
   }
 });
 
-test('HranaSocket wants a token in the first message when there are users', async () => {
+test('HranaSocket requires a token in the hello message when users exist', async () => {
   const token = 'x'.repeat(43);
   const hash = createHash('sha256').update(token).digest('hex');
   const ann = parseUser({ username: 'ann', perms: ['query'], tokens: [{ name: 'a', hash }] });
@@ -216,18 +216,18 @@ test('HranaSocket wants a token in the first message when there are users', asyn
   assert.doesNotMatch(JSON.stringify(await client.hear(1)), /error/);
 });
 
-test('HranaSocket takes no long message from somebody without rights', async () => {
+test('HranaSocket rejects a large message from an unauthorized client', async () => {
   const ann = parseUser({ username: 'ann', perms: ['query'], password: 'a' });
   await using setup = await setUp({}, { users: new Users([ann]) });
   await using client = await Client.connect(setup);
   client.socket.on('error', () => undefined);
   client.socket.send('x'.repeat(1e6));
   const [code] = (await once(client.socket, 'close')) as [number];
-  // It was cut off before the end of its message.
+  // 1006 (abnormal closure): the server dropped the connection in mid-message.
   assert.equal(code, 1006);
 });
 
-test('HranaSocket passes the gate', async () => {
+test('HranaSocket rejects a cross-origin connection', async () => {
   await using setup = await setUp();
   const url = `ws://${setup.server.address}`;
   const socket = new WebSocket(url, { headers: { origin: 'https://evil.example' } });
@@ -235,7 +235,7 @@ test('HranaSocket passes the gate', async () => {
   assert.match(error.message, /403/);
 });
 
-test('long messages come in different turns of the event loop, and keep their order', async () => {
+test('large messages are parsed in order, one per event loop iteration', async () => {
   const order: unknown[] = [];
   const socket = Object.assign(new EventEmitter(), {
     send: (json: Buffer) => void order.push(...idsOf([JSON.parse(json.toString())])),
@@ -267,7 +267,7 @@ test('long messages come in different turns of the event loop, and keep their or
   assert.deepEqual(order, [0, 'turn', 1, 2, 'turn', 3]);
 });
 
-test('a server that stops lets requests over WebSocket finish', async () => {
+test('stop() lets WebSocket requests finish', async () => {
   await using setup = await setUp();
   const asked = Promise.withResolvers<(reply: Reply) => void>();
   setup.database.onData = () => new Promise(asked.resolve);
@@ -283,7 +283,7 @@ test('a server that stops lets requests over WebSocket finish', async () => {
   await stopped;
 });
 
-test('messages that are not complete have room together, as bodies do', async () => {
+test('incomplete messages count against the memory budget for bodies', async () => {
   await using setup = await setUp({ bodyBytesTotalMax: 1_000_000 });
   const clients = await Promise.all([1, 2, 3].map(() => Client.connect(setup)));
   const closed = Promise.race(clients.map(({ socket }) => once(socket, 'close')));
@@ -292,7 +292,7 @@ test('messages that are not complete have room together, as bodies do', async ()
   for (const client of clients) await client[Symbol.asyncDispose]();
 });
 
-test('requests that wait for others of their stream have room together', async () => {
+test('requests queued on a stream count against the memory budget for bodies', async () => {
   await using setup = await setUp({ bodyBytesTotalMax: 1_000_000 });
   setup.database.onData = () => Promise.resolve(replyOf(RESULT));
   await using client = await Client.connect(setup);
@@ -308,7 +308,7 @@ test('requests that wait for others of their stream have room together', async (
   await once(client.socket, 'close');
 });
 
-test('cursors that nobody reads have room together with other answers', async () => {
+test('unread cursors count against the memory limit for responses', async () => {
   await using setup = await setUp({ untakenBytesMax: 1_000_000 });
   const row = `{"type":"row","row":["${'x'.repeat(400_000)}"]}`;
   setup.database.onData = () => Promise.resolve(replyOf(`\u001er"cols":[]}\n${row}\n`));

@@ -10,61 +10,61 @@ import { type JsonObject, numberOf, objectOf, parseObject } from './json.ts';
 import { StoredTexts } from './stored-texts.ts';
 import type { Stream } from './stream.ts';
 
-/** What a connection is made of. */
+/** Dependencies of a Hrana WebSocket connection. */
 export interface HranaSocketOptions {
   readonly socket: WebSocket;
-  /** The client sends a token. @throws {QuorliteError} `unauthorized` */
+  /** Authenticates the client with a token. @throws {QuorliteError} `unauthorized` */
   readonly logIn: (token: string) => Promise<void>;
-  /** Whether the client may ask anything yet. @throws {QuorliteError} `unauthorized` */
+  /** Checks that the client may send requests. @throws {QuorliteError} `unauthorized` */
   readonly checkAccess: () => void;
   readonly makeStream: (reader: Reader) => Stream;
-  /** Requests that are not answered yet; beyond, no more are read for a while. */
+  /** Maximum number of pending requests. At this limit, reading from the socket pauses. */
   readonly waitingMax: number;
-  /** Takes room for a request, until what it gives is called. */
+  /** Reserves memory for a request and returns a function that releases it. */
   readonly hold: (bytes: number) => () => void;
-  /** Counts bytes that are kept for the client, until what it gives is called. */
+  /** Accounts for buffered response bytes and returns a function that releases them. */
   readonly count: (bytes: number) => () => void;
-  /** Requests are under way now, or none any more. */
+  /** Called when the connection changes between idle and having pending requests. */
   readonly onBusy: (isBusy: boolean) => void;
-  /** An internal error ended the connection. */
+  /** Called when an internal error has closed the connection. */
   readonly onFailure: (cause: unknown) => void;
 }
 
-/** Streams of one connection: clients open one for each transaction, and some for each request. */
+/** Maximum streams per connection. Clients open one per transaction, or even one per request. */
 const STREAMS_MAX = 1_024;
 
-/** RFC 6455, section 7.4.1. */
+/** WebSocket close codes: RFC 6455, section 7.4.1. */
 const CLOSE = { protocolError: 1002, internalError: 1011 } as const;
 
-/** A stream and what it does. */
+/** An open stream and its pending requests. */
 interface OpenStream {
   readonly stream: Stream;
-  /** Settles when the requests so far are answered. */
+  /** Resolves when all requests queued so far have finished. */
   last: Promise<void>;
   readonly reader: WaitingReader;
 }
 
-/** The results of a batch that are fetched in pieces. */
+/** The results of a batch, which the client fetches incrementally. */
 interface Cursor {
   readonly of: OpenStream;
-  /** Entries that were not fetched yet, a line each. */
+  /** The entries not yet fetched, as one JSON line each. */
   lines: readonly string[];
-  /** They are not kept any more. */
+  /** Releases the memory accounted for `lines`. */
   forget: () => void;
 }
 
 /**
- * One connection of Hrana over WebSocket. The requests of a stream are carried out in their order,
- * streams side by side.
+ * One Hrana WebSocket connection. The requests of a stream run in order, and different streams run
+ * concurrently.
  */
 export class HranaSocket {
   readonly #options: HranaSocketOptions;
   readonly #streams = new Map<number, OpenStream>();
   readonly #cursors = new Map<number, Cursor>();
-  /** Never changed but replaced: requests that wait know the texts as they were. */
+  /** Copied on write, so that queued requests see the texts as they were on arrival. */
   #texts = new StoredTexts();
   #waiting = 0;
-  /** The turn of the message that arrived last: those behind a long one wait, too. */
+  /** Resolves when the latest message may be parsed. This keeps messages in arrival order. */
   #turn: Promise<void | null> = Promise.resolve();
   #isGone = false;
 
@@ -79,7 +79,7 @@ export class HranaSocket {
       for (const id of this.#cursors.keys()) void this.#closeCursor(id);
       for (const open of this.#streams.values()) void this.#close(open);
     });
-    // The connection broke, or the client sent what is no WebSocket; 'close' follows.
+    // A network or WebSocket protocol error is followed by 'close', which cleans up.
     socket.on('error', () => undefined);
   }
 
@@ -104,7 +104,7 @@ export class HranaSocket {
     }
   }
 
-  /** Requests that follow at once are judged with the new token. */
+  /** Handles `hello`. Requests sent directly after it are already checked against the new token. */
   async #greet(token: unknown): Promise<void> {
     try {
       if (typeof token === 'string' && token !== '') await this.#options.logIn(token);
@@ -116,7 +116,7 @@ export class HranaSocket {
     }
   }
 
-  /** @throws {HranaError} when nobody could be told what came of it */
+  /** @throws {HranaError} if the message is too malformed to respond to */
   async #onRequest(message: JsonObject): Promise<void> {
     if (message['type'] !== 'request') throw malformed('unknown type of message');
     const id = numberOf(message['request_id'], 'request_id');
@@ -134,7 +134,7 @@ export class HranaSocket {
     }
   }
 
-  /** Called in the order of requests: it puts them behind each other before it returns. */
+  /** Dispatches a request. It is queued on its stream synchronously, which preserves order. */
   #carryOut(request: JsonObject): Promise<Answer> | Answer {
     this.#options.checkAccess();
     switch (request['type']) {
@@ -179,7 +179,7 @@ export class HranaSocket {
     return done('close_stream');
   }
 
-  /** After its requests, of which those are dropped that were not begun when the client left. */
+  /** Closes a stream after its requests finish. After a disconnect, queued ones are dropped. */
   async #close(open: OpenStream): Promise<void> {
     if (this.#isGone) open.reader.leave();
     await open.last;
@@ -209,7 +209,7 @@ export class HranaSocket {
     });
   }
 
-  /** After the requests before it, which may fetch from it. */
+  /** Closes a cursor once earlier requests, which may still fetch from it, have finished. */
   async #closeCursor(id: number): Promise<Answer> {
     const cursor = this.#cursors.get(id);
     this.#cursors.delete(id);
@@ -232,7 +232,7 @@ export class HranaSocket {
     });
   }
 
-  /** Begins when the requests before it in the same stream are answered. */
+  /** Calls `run` after the earlier requests of the same stream have finished. */
   #inOrder(open: OpenStream, run: () => Promise<Answer>): Promise<Answer> {
     const answered = open.last.then(() => {
       if (this.#isGone) throw new HranaError('STREAM_CLOSED', 'The client has left');
@@ -275,5 +275,5 @@ function bytesOf(json: Json): Buffer {
 }
 
 function ignore(): void {
-  // Whoever asked is told.
+  // The caller of `#inOrder` receives the result or error.
 }

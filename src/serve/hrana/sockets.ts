@@ -25,7 +25,7 @@ import type { RequestMeasures } from '../monitoring/requests.ts';
 import { HranaSocket } from './socket.ts';
 import { readsOf, Stream } from './stream.ts';
 
-/** What connections need of the server that they are part of. */
+/** The server components that Hrana WebSocket connections use. */
 export interface HranaSocketsOptions {
   readonly databases: Databases;
   readonly gate: Gate;
@@ -34,21 +34,21 @@ export interface HranaSocketsOptions {
   readonly turns: Turns;
   readonly logger: Logger;
   readonly limits: HttpLimits;
-  /** For messages on their way. */
+  /** The memory budget for incoming messages. */
   readonly room: BodyRoom;
   readonly measures: RequestMeasures;
 }
 
-/** Best first. They differ in what clients may ask, not in how it is answered. */
+/** Subprotocols in order of preference. The server handles all of them the same way. */
 const PROTOCOLS = ['hrana3', 'hrana2', 'hrana1'];
 
-/** A client that is gone without a word is noticed after about this long. */
+/** Idle time before TCP keep-alive probes check whether the client is still there. */
 const KEEP_ALIVE_MS = 60_000;
 
-/** RFC 6455, section 7.4.1. */
+/** A WebSocket close code: RFC 6455, section 7.4.1. */
 const GOING_AWAY = 1001;
 
-/** Whether a request wants to become a WebSocket. */
+/** Returns whether a request asks for a WebSocket upgrade. */
 export function isWebSocket({ headers }: IncomingMessage): boolean {
   return headers.upgrade?.toLowerCase() === 'websocket';
 }
@@ -68,7 +68,7 @@ export class HranaSockets {
     });
   }
 
-  /** Takes over a connection, or ends it. */
+  /** Upgrades the connection to a WebSocket, or closes it with an HTTP error. */
   async accept(request: IncomingMessage, socket: Socket, head: Buffer): Promise<void> {
     const { databases, gate } = this.#options;
     const asked = { target: parseTarget(request.url ?? '/'), namespace: namespaceIn(request) };
@@ -80,14 +80,14 @@ export class HranaSockets {
     }
     const name = parameters.database ?? (namespace || MAIN);
     try {
-      // Its permissions are looked at with each request: many log in with their first message.
+      // Permissions are checked per request, because many clients log in after the upgrade.
       const access = await gate.admit(senderOf(request), false);
       if (access.isPending === true) checkPermissions(access, ['query'], name);
       const isMain = name === MAIN;
       const database = isMain
         ? databases.main
         : await findDatabase(databases, name, access).catch((cause: unknown) => {
-            // Nobody learns from it what there is.
+            // Defer the error, so that unauthorized clients cannot learn which databases exist.
             if (mayAsk(access, name)) throw cause;
             return QuorliteError.from(cause, 'not-ready');
           });
@@ -110,14 +110,14 @@ export class HranaSockets {
     readonly socket: Socket;
     readonly head: Buffer;
     readonly parameters: Parameters;
-    /** Or why there is none. */
+    /** The database, or the error from looking it up. */
     readonly database: Database | QuorliteError;
     readonly name: string;
     readonly access: Access;
   }): void {
     const sender = senderOf(request);
     let { authorization } = sender;
-    /** Of the last login; requests are judged with what it is by then. */
+    /** Permissions as of the last login. Streams check the current ones for each request. */
     let known = first;
     const isWelcome = (): boolean => mayAsk(known, name);
     const { gate, answers, inFlight, limits, logger, turns } = this.#options;
@@ -137,7 +137,7 @@ export class HranaSockets {
           authorization = `Bearer ${token}`;
           known = accessOf([]);
           const access = gate.admit({ ...sender, authorization }, false);
-          // Requests that follow at once do not wait for this one.
+          // Avoid `await` if possible: pipelined requests must see the new permissions at once.
           known = access instanceof Promise ? await access : access;
         },
         checkAccess: () => {
@@ -170,7 +170,7 @@ export class HranaSockets {
     });
   }
 
-  /** Measures a message until what this gives is called; errors stand in its answer. */
+  /** Times a message until the returned function is called. Errors also count as `ok`. */
   #begin(release: () => void): () => void {
     const since = performance.now();
     return () => {
@@ -180,8 +180,8 @@ export class HranaSockets {
   }
 
   /**
-   * A message that is not complete takes room like the body of a request. Who is not `isWelcome`
-   * gets none.
+   * Charges partly received messages to the memory budget for request bodies. An unauthorized
+   * client that sends a large message is disconnected.
    */
   #countArriving(socket: Socket, client: WebSocket, isWelcome: () => boolean): void {
     const { room } = this.#options;
@@ -196,7 +196,7 @@ export class HranaSockets {
     client.on('message', release).on('close', release);
   }
 
-  /** So does a request until it is answered: others of its stream may be before it. */
+  /** Charges a pending request to the memory budget until the returned function is called. */
   #hold(client: WebSocket, bytes: number): () => void {
     const { room } = this.#options;
     const request = this.#bodyOf(client);
@@ -215,7 +215,7 @@ export class HranaSockets {
   }
 }
 
-/** Whether anything is allowed that clients of Hrana can ask of the database `name`. */
+/** Returns whether the client may read or write the database `name`. */
 function mayAsk(access: Access, name: string): boolean {
   return access.permits('query', name) || access.permits('execute', name);
 }

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { StoredTexts } from './stored-texts.ts';
 
-test('StoredTexts has room for a number of texts, and of characters', () => {
+test('StoredTexts limits the number of texts and their total length', () => {
   const texts = new StoredTexts();
   for (let id = 0; id < 128; id++) texts.store(id, 'SELECT 1');
   texts.store(0, 'SELECT 2');

@@ -1,13 +1,13 @@
 import { HranaError } from './error.ts';
 import { type JsonObject, numberOf, textOf } from './json.ts';
 
-/** The client of libSQL keeps 30 for a stream and 100 for a connection. */
+/** Maximum stored texts. libSQL's client stores 30 per stream and 100 per connection. */
 const TEXTS_MAX = 128;
 
-/** Characters of all texts together: over HTTP they travel with every request of their stream. */
+/** Maximum total length of the texts. Over HTTP, the baton of every request contains them all. */
 const LENGTH_MAX = 262_144;
 
-/** SQL texts that a client has stored, to name them by numbers of its own. */
+/** SQL texts that a client has stored under ids of its own choice. */
 export class StoredTexts {
   readonly #texts = new Map<number, string>();
   #length = 0;
@@ -16,20 +16,20 @@ export class StoredTexts {
     return [...this.#texts];
   }
 
-  /** Another one with the same texts. */
+  /** Returns an independent copy. */
   copy(): StoredTexts {
     const copy = new StoredTexts();
     for (const [id, sql] of this.#texts) copy.store(id, sql);
     return copy;
   }
 
-  /** Carries out `store_sql` or `close_sql`. */
+  /** Executes a `store_sql` or `close_sql` request. */
   change({ type, sql_id: id, sql }: JsonObject): void {
     if (type === 'store_sql') this.store(numberOf(id, 'sql_id'), textOf(sql, 'sql'));
     else this.close(numberOf(id, 'sql_id'));
   }
 
-  /** @throws {HranaError} when there is no room */
+  /** Stores a text under `id`. @throws {HranaError} if the store is full */
   store(id: number, sql: string): void {
     this.close(id);
     if (this.#texts.size >= TEXTS_MAX || this.#length + sql.length > LENGTH_MAX) {
@@ -40,13 +40,13 @@ export class StoredTexts {
     this.#length += sql.length;
   }
 
-  /** Forgets a text, if there is one. */
+  /** Removes the text with this id, if it exists. */
   close(id: number): void {
     this.#length -= this.#texts.get(id)?.length ?? 0;
     this.#texts.delete(id);
   }
 
-  /** The text of a request: its `sql`, or what it has stored as `sql_id`. */
+  /** Returns the SQL of a request: its `sql` field, or the text stored under its `sql_id`. */
   of({ sql, sql_id: id }: JsonObject): string {
     if (sql !== undefined && sql !== null) return textOf(sql, 'sql');
     const stored = this.#texts.get(numberOf(id, 'sql_id'));

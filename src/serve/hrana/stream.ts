@@ -23,28 +23,28 @@ import {
 
 /** The transaction of a stream. */
 export interface OpenTransaction {
-  /** As the database names it. */
+  /** The name that the database assigned to the transaction. */
   readonly name: string;
   readonly isReadOnly: boolean;
 }
 
-/** What a stream is made of. */
+/** The dependencies and initial state of a stream. */
 export interface StreamOptions {
   readonly database: Database;
-  /** Its name, for the rights of the client. */
+  /** The database name, used for permission checks. */
   readonly name: string;
-  /** What the client may do now. @throws {QuorliteError} `unauthorized` */
+  /** Returns the client's current permissions. @throws {QuorliteError} `unauthorized` */
   readonly access: () => Access | Promise<Access>;
   readonly inFlight: InFlight;
-  /** Null: none is open. */
+  /** The open transaction to continue, or null. */
   readonly transaction: OpenTransaction | null;
-  /** The `Idempotency-Key` of its writes; null: they have none. */
+  /** The `Idempotency-Key` for the stream's writes, or null. */
   readonly key: string | null;
-  /** How its reads are answered, and when its writes are. */
+  /** Read consistency options, and when writes are acknowledged. */
   readonly read: Omit<ReadRequest, 'work' | 'transaction' | 'mayStayOpen'> & Parameters['promise'];
 }
 
-/** Reads as a request wants them: `level` is what its field says, empty for none. */
+/** Builds the read options. `level` is the `X-Quorlite-Level` header, or empty if absent. */
 export function readsOf(
   database: Database,
   { bounds, promise, level: usual, timeoutMs }: Parameters,
@@ -54,25 +54,25 @@ export function readsOf(
   return { ...bounds, ...promise, level: levelOf(wanted, database), timeoutMs, forward: true };
 }
 
-/** What the database is asked besides statements. */
+/** Options for running a batch. */
 export interface Wish {
-  /** The client may go on with a transaction that this leaves open. */
+  /** Whether the client may continue a transaction that the batch leaves open. */
   readonly mayStayOpen: boolean;
-  /** `typed`: results for `readTyped`, from `ask`. */
+  /** The result format. Use `typed` with `ask`, and decode the results with `readTyped`. */
   readonly kind?: 'describe' | 'cursor' | 'typed';
 }
 
-/** A batch whose client may use some tables only; missing: it may use all of the database. */
+/** A batch with the client's table rights. `rights` is absent if access is unrestricted. */
 interface JudgedBatch extends Batch {
   readonly rights?: TableRights;
 }
 
-/** A client's requests that follow each other, and can share a transaction. */
+/** A sequence of requests from one client, which can share a transaction. */
 export class Stream {
   readonly #options: StreamOptions;
   #transaction: OpenTransaction | null;
   #isClosed = false;
-  /** Of the request under way, from 0 on. */
+  /** Zero-based number of the current request. */
   #number = -1;
   #seen: Pick<Reply, 'index' | 'servedBy'> = { index: 0, servedBy: '' };
 
@@ -81,27 +81,27 @@ export class Stream {
     this.#transaction = options.transaction;
   }
 
-  /** Null: every statement stands by itself. */
+  /** The open transaction, or null in autocommit mode. */
   get transaction(): OpenTransaction | null {
     return this.#transaction;
   }
 
-  /** What the last reply said about where it comes from. */
+  /** The log index and the serving node of the last reply. */
   get seen(): Pick<Reply, 'index' | 'servedBy'> {
     return this.#seen;
   }
 
-  /** Nothing of it is left. */
+  /** Whether the stream has been closed. */
   get isClosed(): boolean {
     return this.#isClosed;
   }
 
   /**
-   * What came of each statement.
+   * Runs a batch and returns the result of each statement.
    *
-   * @throws {HranaError} when the stream is closed
-   * @throws {QuorliteError} when the database refuses. With a transaction that closes the stream:
-   * what follows would take place outside of it
+   * @throws {HranaError} if the stream is closed
+   * @throws {QuorliteError} if the database rejects the batch. In a transaction this also closes
+   *   the stream, so that later statements do not run outside the transaction
    */
   async run(batch: Batch, wish: Wish): Promise<readonly HranaResult[]> {
     return readHranaResults((await this.ask(batch, wish)).body);
@@ -115,7 +115,7 @@ export class Stream {
     try {
       const { access: ask, name } = this.#options;
       const access = await ask();
-      // Who may not write gets an error for a statement that does, and can still use transactions.
+      // A read-only user's batches run as reads: writes fail, but transactions still work.
       const mayWrite = access.permits('execute', name);
       const isRead = !mayWrite || this.#isRead(statements, wish, access.rightsOn(name, 'execute'));
       checkPermissions(access, [isRead ? 'query' : 'execute'], name);
@@ -134,7 +134,7 @@ export class Stream {
     }
   }
 
-  /** Takes back what its transaction has done. */
+  /** Closes the stream and rolls back its open transaction. */
   close(): void {
     if (this.#transaction !== null) this.#options.database.abandon(this.#transaction.name);
     this.#transaction = null;

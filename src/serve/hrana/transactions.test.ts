@@ -13,12 +13,12 @@ function statement(sql: string, condition?: Condition): Statement {
   return condition === undefined ? plain : { ...plain, condition };
 }
 
-/** What `insideOf` leaves of texts. */
+/** Applies `insideOf` to SQL texts and returns the remaining texts. */
 function inside(...texts: readonly string[]): readonly string[] | null {
   return insideOf(texts.map((sql) => statement(sql)))?.map(({ sql }) => sql) ?? null;
 }
 
-test('insideOf() takes away a transaction around all statements, and no other', () => {
+test('insideOf() strips only a transaction that encloses all statements', () => {
   assert.deepEqual(inside('SELECT 1', 'SELECT 2'), ['SELECT 1', 'SELECT 2']);
   assert.deepEqual(inside('BEGIN;', 'SELECT 1', 'end transaction', 'ROLLBACK'), ['SELECT 1']);
   for (const texts of [
@@ -29,11 +29,11 @@ test('insideOf() takes away a transaction around all statements, and no other', 
     ['BEGIN', 'SELECT 1', 'COMMIT', 'SELECT 2', 'COMMIT', 'BEGIN'],
   ])
     assert.equal(inside(...texts), null, texts.join());
-  // Savepoints are the database's to judge.
+  // Savepoint statements are kept, for the database to classify.
   assert.deepEqual(inside('BEGIN', 'ROLLBACK TO a', 'COMMIT'), ['ROLLBACK TO a']);
 });
 
-test('asRead() keeps the places of statements, and knows whether a transaction is open', () => {
+test('asRead() preserves statement positions and tracks the transaction state', () => {
   const begun = [
     statement('SELECT 1', AUTOCOMMIT),
     statement('begin transaction readonly;'),
@@ -55,7 +55,7 @@ test('asRead() keeps the places of statements, and knows whether a transaction i
   assert.equal(asRead([statement('SELECT 1')], true).isOpen, true);
 });
 
-test('texts with many blanks take linear time', () => {
+test('matching SQL with long runs of spaces takes linear time', () => {
   const startedMs = performance.now();
   const blanks = ' '.repeat(1_000_000);
   for (const word of ['', 'begin', 'begin readonly', 'commit', 'rollback transaction'])
@@ -63,11 +63,11 @@ test('texts with many blanks take linear time', () => {
       assert.equal(inside(sql)?.length, 1);
       assert.ok(!beginsReadOnly(withoutConcurrent(statement(sql))));
     }
-  // It would take hours.
+  // A quadratic regular expression would take hours.
   assert.ok(performance.now() - startedMs < 5_000);
 });
 
-test('libSQL’s ways to begin are recognized', () => {
+test('libSQL’s variants of BEGIN are recognized', () => {
   assert.equal(withoutConcurrent(statement(' begin concurrent')).sql, ' begin immediate');
   const other = statement("SELECT 'begin concurrent'");
   assert.equal(withoutConcurrent(other), other);

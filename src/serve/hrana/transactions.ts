@@ -1,4 +1,4 @@
-/** Texts that begin and end transactions, and what becomes of them in a request that only reads. */
+/** Recognizes statements that begin or end transactions, and rewrites them for read requests. */
 
 import type { Condition, Statement } from '../../command/command.ts';
 
@@ -10,23 +10,23 @@ const END = /^\s*(?:commit|end|rollback)(?:\s+transaction)?\s*(?:;\s*)?$/i;
 const MAY_END = /\b(?:commit|end|release|rollback)\b/i;
 const MAY_BEGIN = /\b(?:begin|savepoint)\b/i;
 
-/** `BEGIN CONCURRENT` is libSQL's; here one transaction writes at a time. */
+/** Rewrites libSQL's `BEGIN CONCURRENT` to `BEGIN IMMEDIATE`: quorlite has a single writer. */
 export function withoutConcurrent(statement: Statement): Statement {
   const sql = statement.sql.replace(CONCURRENT_BEGIN, '$1immediate');
   return sql === statement.sql ? statement : { ...statement, sql };
 }
 
-/** libSQL's `BEGIN TRANSACTION READONLY`, which SQLite does not know. */
+/** Detects libSQL's `BEGIN TRANSACTION READONLY`, which SQLite does not support. */
 export function beginsReadOnly({ sql }: Statement): boolean {
   return READ_ONLY_BEGIN.test(sql);
 }
 
-/** Whether a transaction can be open after it that was not open before. */
+/** Returns whether the statement might open a transaction. */
 export function mayBegin({ sql }: Statement): boolean {
   return MAY_BEGIN.test(sql);
 }
 
-/** Whether all that `statements` change belongs to a transaction that is open after them. */
+/** Returns whether all statements run in a transaction that stays open, so none is committed. */
 export function commitNothing(statements: readonly Statement[], isOpen: boolean): boolean {
   const [first] = statements;
   const begins = first !== undefined && first.condition === undefined && BEGIN.test(first.sql);
@@ -34,8 +34,8 @@ export function commitNothing(statements: readonly Statement[], isOpen: boolean)
 }
 
 /**
- * What `statements` are without a transaction around all of them, as in `BEGIN`, `SELECT`,
- * `COMMIT`, `ROLLBACK`; null when there is another one.
+ * Strips an enclosing `BEGIN` and `COMMIT` or `ROLLBACK` from `statements`. Returns null if they
+ * use transactions in any other way.
  */
 export function insideOf(statements: readonly Statement[]): readonly Statement[] | null {
   const inside = statements.filter(({ sql }) => !BEGIN.test(sql) && !END.test(sql));
@@ -48,8 +48,9 @@ export function insideOf(statements: readonly Statement[]): readonly Statement[]
 }
 
 /**
- * The same statements for a read of one version, which needs no BEGIN and knows none: empty texts
- * keep the places of such statements. `isOpen`: whether a transaction is open, before and after.
+ * Rewrites statements for a snapshot read, which does not support BEGIN or COMMIT. Those become
+ * empty statements, so that positions are preserved. The argument `isOpen` says whether a
+ * transaction is open before the statements, and the result says whether one is open afterwards.
  */
 export function asRead(
   statements: readonly Statement[],
@@ -68,7 +69,7 @@ export function asRead(
   return { statements: read, isOpen: open };
 }
 
-/** `condition` without `autocommit`: an empty `and` holds, an empty `or` does not. */
+/** Replaces `autocommit` with a constant: an empty `and` is true, an empty `or` is false. */
 function settle(condition: Condition, isAutocommit: boolean): Condition {
   switch (condition.kind) {
     case 'autocommit':

@@ -1,6 +1,6 @@
 import type { StreamPort } from './answer-port.ts';
 
-/** An answer that a test looks at; its client takes it when told to. */
+/** A fake response that records its output. It stays unread until the test calls `take`. */
 export class RecordedAnswer implements StreamPort {
   shouldKeepAlive = true;
   writableEnded = false;
@@ -8,7 +8,7 @@ export class RecordedAnswer implements StreamPort {
   status = 0;
   body = '';
   readonly timeoutsMs: number[] = [];
-  /** The client has all of it. */
+  /** Simulates the client reading the whole response. */
   take: () => void = () => {};
 
   writeHead(status: number): void {

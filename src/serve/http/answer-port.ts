@@ -1,41 +1,41 @@
 import type { Readable } from 'node:stream';
 
 /**
- * Where an answer goes: the part of Node's `ServerResponse` that `Answers` needs. `PlainAnswer` is
- * the other one.
+ * The subset of Node's `ServerResponse` that `Answers` uses to write a response. `PlainAnswer` also
+ * implements it.
  */
 export interface AnswerPort {
-  /** False: the connection ends with this answer. To be set before `writeHead`. */
+  /** Set to false before `writeHead` to close the connection after this response. */
   shouldKeepAlive: boolean;
-  /** Of the head that was written. */
+  /** The status passed to `writeHead`. */
   readonly statusCode: number;
-  /** Set for who counts requests: some errors have the status 200. */
+  /** Marks the response as an error for metrics, because some errors have status 200. */
   isError?: boolean;
-  /** `fields`: names and values in turn. */
+  /** `fields` is a flat list of alternating header names and values. */
   writeHead(status: number, fields: string[]): unknown;
-  /** A piece of a body whose end follows, texts in ASCII; gathered until `uncork`. */
+  /** Writes a chunk of the body. Strings must be ASCII. Chunks are buffered until `uncork`. */
   write(piece: string | Uint8Array): unknown;
-  /** The rest of the body, or all of it; latin1 takes bytes through unchanged. */
+  /** Writes the rest of the body and ends the response. latin1 passes bytes through unchanged. */
   end(rest: string, encoding: 'latin1'): unknown;
   cork(): void;
   uncork(): void;
-  /** The connection has ended, and `close` will not come any more. */
+  /** Whether the connection is already closed, so that no `close` event will follow. */
   readonly closed: boolean;
-  /** Calls `left` once the client has all of the answer, or its connection has ended. */
+  /** Calls `left` when the response has been sent completely or the connection has closed. */
   once(event: 'close', left: () => void): unknown;
   /** Without progress for this long, the connection is closed. */
   setTimeout(ms: number): unknown;
-  /** `end` was called. */
+  /** Whether `end` has been called. */
   readonly writableEnded: boolean;
-  /** Ends the connection, whatever of the answer has left. */
+  /** Closes the connection, even if the response is incomplete. */
   destroy(): unknown;
 }
 
-/** One that takes a body of any length; not on frequent routes. */
+/** A response that can stream its body. Routes marked `isFrequent` must not stream. */
 export interface StreamPort extends AnswerPort {
   /**
-   * Sends the body as fast as its client takes it. When `pieces` fail the connection breaks off, so
-   * that the client cannot take what it has for complete.
+   * Streams the body with backpressure. If `pieces` fails, the connection is aborted, so that the
+   * client cannot mistake a partial body for a complete one.
    */
   stream(pieces: Readable): Promise<void>;
 }

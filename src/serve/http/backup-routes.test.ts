@@ -7,7 +7,7 @@ import { setUp } from './server.suite.ts';
 
 const BINARY = { format: 'binary', vacuum: false, compress: false, tables: [] };
 
-test('GET /db/backup sends what the database gives, and passes its parameters on', async () => {
+test('GET /db/backup passes its parameters to the database and sends the backup', async () => {
   await using setup = await setUp();
   const { database, server } = setup;
   const ask = (query: string): Promise<Response> =>
@@ -32,7 +32,7 @@ test('GET /db/backup sends what the database gives, and passes its parameters on
   await sql.text();
 });
 
-test('GET /db/backup says why there is none', async () => {
+test('GET /db/backup responds with an error or redirect if it cannot start', async () => {
   await using setup = await setUp();
   const ask = async (query: string): Promise<string> => {
     const url = `http://${setup.server.address}/db/backup${query}`;
@@ -46,7 +46,7 @@ test('GET /db/backup says why there is none', async () => {
   assert.equal(await ask('?redirect'), '301 http://127.0.0.1:4003/db/backup?redirect');
 });
 
-test('a backup that fails half way breaks its connection off', async () => {
+test('a backup that fails midway aborts its connection', async () => {
   await using setup = await setUp();
   setup.database.pieces = (async function* () {
     yield Buffer.from('half');
@@ -59,7 +59,7 @@ test('a backup that fails half way breaks its connection off', async () => {
   assert.equal(await client.answer(), '4\r\nhalf\r\n');
 });
 
-test('a backup ends when its client leaves', async () => {
+test('a backup stops when its client disconnects', async () => {
   await using setup = await setUp();
   const ended = Promise.withResolvers<void>();
   setup.database.pieces = (async function* () {
@@ -76,7 +76,7 @@ test('a backup ends when its client leaves', async () => {
   await ended.promise;
 });
 
-test('HEAD /db/backup has the head alone, and the connection goes on', async () => {
+test('HEAD /db/backup sends only headers and keeps the connection open', async () => {
   await using setup = await setUp();
   const client = await setup.connect();
   for (let times = 0; times < 2; times++) {

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { parseRemove, parseStepdown } from './body-json.ts';
 
-test('parseRemove() and parseStepdown() parse no large documents', () => {
+test('parseRemove() and parseStepdown() reject large documents', () => {
   const idOf = (bytes: number): Buffer => Buffer.from(`{"id":"n1"${' '.repeat(bytes - 11)}}`);
   assert.equal(parseRemove(idOf(4096)), 'n1');
   assert.equal(parseRemove(idOf(4097)), null);

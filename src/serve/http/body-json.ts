@@ -1,7 +1,7 @@
-/** An id in JSON needs no more; a large document could take long to parse. */
+/** Enough for a node id in JSON. Larger documents could be slow to parse. */
 const BYTES_MAX = 4096;
 
-/** What the body of `DELETE /remove` asks for; null when it is not exactly `{"id":"…"}`. */
+/** Returns the node id in a `DELETE /remove` body, or null unless the body is `{"id":"…"}`. */
 export function parseRemove(body: Buffer): string | null {
   const document = parseObject(body);
   if (document === null || Object.keys(document).length !== 1) return null;
@@ -9,12 +9,12 @@ export function parseRemove(body: Buffer): string | null {
   return typeof id === 'string' ? id : null;
 }
 
-/** The node a `POST /leader` names; null for any, or the text of a 400. */
+/** Parses a `POST /leader` body into the target node (null for any) or a 400 error message. */
 export function parseStepdown(
   body: Buffer,
   contentType: string,
 ): { readonly id: string | null; readonly error?: undefined } | { readonly error: string } {
-  // rqlite looks at the body only under exactly this type.
+  // rqlite reads the body only with exactly this content type.
   if (contentType !== 'application/json' || body.length === 0) return { id: null };
   const document = parseObject(body);
   const id = document?.['id'] ?? '';
@@ -24,7 +24,7 @@ export function parseStepdown(
   return { id: id === '' ? null : id };
 }
 
-/** The object that a short body is; null when it is none. */
+/** Parses a small JSON body. Returns null if it is too large, malformed or not an object. */
 export function parseObject(
   body: Buffer,
   bytesMax: number = BYTES_MAX,
@@ -35,7 +35,7 @@ export function parseObject(
     if (typeof document !== 'object' || document === null || Array.isArray(document)) return null;
     return document as Readonly<Record<string, unknown>>;
   } catch {
-    // Broken JSON: the caller answers 400.
+    // Malformed JSON: the caller responds with 400.
     return null;
   }
 }

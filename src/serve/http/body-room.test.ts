@@ -5,7 +5,7 @@ import { ArrivingBody, BodyRoom, UNCOUNTED_BYTES } from './body-room.ts';
 
 const MEBIBYTE = 1024 * 1024;
 
-test('BodyRoom takes the room of clients that are too slow, and of no others', (t) => {
+test('BodyRoom evicts only clients that are too slow', (t) => {
   let now = 0;
   t.mock.method(performance, 'now', () => now);
   const room = new BodyRoom(40 * MEBIBYTE);
@@ -24,7 +24,7 @@ test('BodyRoom takes the room of clients that are too slow, and of no others', (
     now += 1000;
     assert.ok(room.hold(steady, 2 * MEBIBYTE));
   }
-  // There is room for others: a client may take its time.
+  // Slow clients are not evicted while enough memory is free.
   assert.deepEqual(givenUp, []);
   assert.ok(room.hold(next, UNCOUNTED_BYTES + 20 * MEBIBYTE));
   assert.deepEqual(givenUp, ['stalled']);

@@ -1,15 +1,15 @@
 import { CLIENT_RATE_MIN } from './limits.ts';
 
 /**
- * What a body has up to here is not counted, so that clients who do not finish large bodies leave
- * room for small ones; the number of connections bounds these bytes.
+ * The first bytes of each body do not count against the memory budget, so stalled large uploads
+ * cannot block small requests. The connection limit bounds this memory.
  */
 export const UNCOUNTED_BYTES = 65_536;
 
-/** The rate of a client is that of so long a time, which it may also pause for. */
+/** The window for measuring a client's upload rate, and so the longest pause that is tolerated. */
 const RATE_MS = 4_000;
 
-/** When a body last had gained what the lowest rate brings in `RATE_MS`, and what it had then. */
+/** A body's size and the time when it had last grown by `CLIENT_RATE_MIN * RATE_MS` bytes. */
 interface Mark {
   readonly bytes: number;
   readonly ms: number;
@@ -17,12 +17,12 @@ interface Mark {
 
 const NO_MARK: Mark = { bytes: 0, ms: 0 };
 
-/** A body on its way. */
+/** A request body that is being received. */
 export class ArrivingBody {
-  /** What is here of it. */
+  /** Bytes received so far. */
   bytes = 0;
   mark: Mark = NO_MARK;
-  /** Its client is slow and others need the room: gives it back, and ends the request. */
+  /** Releases the body's memory and ends its request. Called to evict a slow client. */
   readonly giveUp: () => void;
 
   constructor(giveUp: () => void) {
@@ -30,11 +30,11 @@ export class ArrivingBody {
   }
 }
 
-/** The memory of bodies that are being received and parsed. */
+/** The memory budget for request bodies that are being received and parsed. */
 export class BodyRoom {
   readonly #bytesMax: number;
   #bytes = 0;
-  /** Those that are counted, by the time of their marks. */
+  /** The bodies that count against the budget, ordered by the time of their last progress. */
   readonly #counted = new Set<ArrivingBody>();
 
   constructor(bytesMax: number) {
@@ -45,7 +45,7 @@ export class BodyRoom {
     return this.#bytes;
   }
 
-  /** Takes room for `more` of a body; when there is none, clients that are too slow lose theirs. */
+  /** Reserves `more` bytes, evicting slow clients if needed. Returns false if they do not fit. */
   hold(body: ArrivingBody, more: number): boolean {
     const have = body.bytes + more;
     const bytes = countedOf(have) - countedOf(body.bytes);
@@ -63,7 +63,7 @@ export class BodyRoom {
     return true;
   }
 
-  /** Gives back what a body holds. */
+  /** Releases the memory reserved for a body. */
   release(body: ArrivingBody): void {
     this.#bytes -= countedOf(body.bytes);
     body.bytes = 0;

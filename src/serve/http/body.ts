@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import { ArrivingBody, type BodyRoom } from './body-room.ts';
 import { answerLate } from './client-error.ts';
 
-/** What came of reading a body; `gone`: the client left before its end, and nobody waits. */
+/** The result of reading a body. `gone` means that the client disconnected before its end. */
 export type BodyOutcome =
   | { readonly kind: 'body'; readonly bytes: Buffer }
   | { readonly kind: 'too-large'; readonly bytesMax: number }
@@ -16,27 +16,27 @@ const CROWDED: BodyOutcome = { kind: 'crowded' };
 /**
  * Reads request bodies within limits.
  *
- * A body that is refused is read on and thrown away, so that the client can finish writing and
- * hear the answer on a connection that stays usable (closing at once would reset it, RFC 9112
- * 9.6); but no more than twice `bodyBytesMax` of it.
+ * The rest of a rejected body, up to twice `bodyBytesMax`, is read and discarded. This lets the
+ * client finish writing, receive the error and reuse the connection. Closing immediately would
+ * reset the connection (RFC 9112 9.6).
  */
 export class BodyReader {
   readonly #bytesMax: number;
   readonly #room: BodyRoom;
 
-  /** `bytesMax`: of one body. */
+  /** `bytesMax` is the size limit for one body. */
   constructor(bytesMax: number, room: BodyRoom) {
     this.#bytesMax = bytesMax;
     this.#room = room;
   }
 
-  /** Calls `then` exactly once; the bytes count as held until it returns. */
+  /** Reads a body and calls `then` once. The memory stays reserved until `then` returns. */
   read(request: IncomingMessage, then: (outcome: BodyOutcome) => void): void {
     new Reading({ request, room: this.#room, bytesMax: this.#bytesMax, done: then }).start();
   }
 }
 
-/** One body on its way. */
+/** The state of reading one request body. */
 class Reading {
   readonly #request: IncomingMessage;
   readonly #room: BodyRoom;
@@ -47,7 +47,7 @@ class Reading {
     this.#giveUp();
   });
   #discarded = 0;
-  /** `dropping`: what comes is thrown away, and nobody was told of an outcome yet. */
+  /** `dropping`: incoming data is discarded, and `done` has not been called yet. */
   #state: 'reading' | 'dropping' | 'settled' = 'reading';
 
   constructor(options: {
@@ -73,7 +73,7 @@ class Reading {
     request.on('close', () => {
       this.#settle(GONE);
     });
-    // The connection broke; 'close' follows and tells all there is to do.
+    // A connection error is followed by 'close', which cleans up.
     request.on('error', () => undefined);
     const declared = request.headers['content-length'];
     if (declared !== undefined && Number(declared) > this.#bytesMax)
@@ -112,7 +112,7 @@ class Reading {
   }
 }
 
-/** All of `chunks`; a single one is not copied. */
+/** Concatenates `chunks`. A single chunk is returned without copying. */
 export function joined(chunks: readonly Buffer[]): Buffer {
   const [first] = chunks;
   return chunks.length === 1 && first !== undefined ? first : Buffer.concat(chunks);

@@ -1,16 +1,16 @@
 import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 
-/** Closing with unread input resets the connection and may eat the answer: wait a moment. */
+/** Delay before closing. Closing with unread input sends a reset, which can drop the response. */
 const LINGER_MS = 1_000;
 
-/** What a client is told before its connection ends. */
+/** An error response that is sent before the connection is closed. */
 interface Problem {
   readonly status: number;
   readonly text: string;
 }
 
-/** Status and text by the code that Node's parser gives; everything else is a 400. */
+/** Responses for the error codes of Node's HTTP parser. Other codes get a 400. */
 const ANSWERS: Readonly<Record<string, Problem>> = {
   HPE_HEADER_OVERFLOW: {
     status: 431,
@@ -20,21 +20,21 @@ const ANSWERS: Readonly<Record<string, Problem>> = {
   ERR_HTTP_REQUEST_TIMEOUT: { status: 408, text: 'the request took too long to arrive' },
 };
 
-/** The code that Node's HTTP server gives a request that takes too long. */
+/** An error with the code that Node's HTTP server uses for a request timeout. */
 const LATE = Object.assign(new Error('Request timeout'), { code: 'ERR_HTTP_REQUEST_TIMEOUT' });
 
-/** Tells a client that its request takes too long to arrive, and closes. */
+/** Responds with 408 (Request Timeout) and closes the connection. */
 export function answerLate(socket: Socket): void {
   answerClientError(socket, LATE);
 }
 
-/** Tells a client that what it sent is no HTTP request we can take, and closes. */
+/** Responds to an HTTP parse error or timeout, and closes the connection. */
 export function answerClientError(socket: Socket, error: Error): void {
   const code = 'code' in error ? String(error.code) : '';
   endWith(socket, ANSWERS[code] ?? { status: 400, text: 'malformed HTTP request' });
 }
 
-/** Ends a connection that no request can be answered on with an error. */
+/** Writes an error response directly to the socket and closes the connection. */
 export function endWith(socket: Socket, { status, text }: Problem): void {
   const body = Buffer.from(`${text}\n`);
   if (!socket.writable) {

@@ -9,7 +9,7 @@ import { nodeDocument, nodesJson } from './nodes.ts';
 import type { Answers } from './response.ts';
 import { statusDocument, subDocument, type StatusSources } from './status.ts';
 
-/** What `/status` needs besides the database. */
+/** The server state that `/status` reports. */
 export type ServerStatus = Pick<
   StatusSources,
   | 'version'
@@ -23,14 +23,14 @@ export type ServerStatus = Pick<
   | 'queues'
 >;
 
-/** What the routes about the cluster need. */
+/** Dependencies of the cluster routes. */
 export interface ClusterRoutesOptions {
   readonly answers: Answers;
   readonly logger: Logger;
   readonly server: () => ServerStatus;
 }
 
-/** `/status` is about this node: one that hangs elsewhere, when it is wanted most, is no reason. */
+/** A zero timeout lists nodes without contacting them, so a hung node cannot delay `/status`. */
 const ASKING_NOBODY = 0;
 
 const NO_LEADER = { status: 503, text: 'leader not found', code: 'no-leader' } as const;
@@ -67,7 +67,7 @@ function leaderHandler({ answers }: ClusterRoutesOptions): Handler {
   };
 }
 
-/** `POST /leader`: hands leadership over; always waits until it happened. */
+/** `POST /leader`: transfers leadership, and always waits for the transfer to finish. */
 function stepdownHandler({ answers }: ClusterRoutesOptions): Handler {
   return async (exchange) => {
     const { response, contentType, parameters, database } = exchange;
@@ -88,7 +88,7 @@ function stepdownHandler({ answers }: ClusterRoutesOptions): Handler {
   };
 }
 
-/** @throws {QuorliteError} `invalid-request` when the node `id` can never take over */
+/** @throws {QuorliteError} `invalid-request` if leadership cannot be transferred to node `id` */
 async function checkSuccessor(database: Database, id: string): Promise<void> {
   const node = (await database.nodes(ASKING_NOBODY)).find((member) => member.id === id);
   let reason: string;
@@ -113,7 +113,7 @@ function removeHandler({ answers }: ClusterRoutesOptions): Handler {
   };
 }
 
-/** `POST /verify` (ours): the content of all nodes at one index. */
+/** `POST /verify` (quorlite extension): returns every node's content hash at one log index. */
 function verifyHandler({ answers }: ClusterRoutesOptions): Handler {
   return async ({ response, parameters, database }) => {
     const { index, nodes } = await database.verify(parameters);
@@ -130,7 +130,7 @@ function verifyHandler({ answers }: ClusterRoutesOptions): Handler {
   };
 }
 
-/** `POST /snapshot`: 204 when there was nothing to do. */
+/** `POST /snapshot`: compacts the log. Responds with 204 if there was nothing to compact. */
 function snapshotHandler({ answers }: ClusterRoutesOptions): Handler {
   return async ({ response, database }) => {
     answers.empty(response, (await database.compact()) ? 200 : 204);
@@ -156,7 +156,7 @@ function statusHandler({ answers, logger, server }: ClusterRoutesOptions): Handl
   };
 }
 
-/** Answers with the leader's address when this node is another one and the client wants that. */
+/** Handles `?redirect` on a node that is not the leader. Returns true if it sent a response. */
 export function redirects(answers: Answers, exchange: Admitted): boolean {
   const { response, parameters, database } = exchange;
   if (!parameters.redirect) return false;

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { locationOn } from './data-routes.ts';
 import { parseParameters } from './parameters.ts';
 
-test('locationOn() names the database that stood in the path or in a field', () => {
+test('locationOn() preserves a database name given in the path or a header', () => {
   const locationOf = (name: string, query: string): string => {
     const { parameters } = parseParameters(query);
     assert.ok(parameters !== undefined);

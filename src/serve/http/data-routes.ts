@@ -12,7 +12,7 @@ import { type DataKind, readStatements, toRead, toWrite } from './request.ts';
 import { type Answers, escapedJson } from './response.ts';
 import type { WriteQueues } from './write-queues.ts';
 
-/** What the data routes need. */
+/** Dependencies of the data routes. */
 export interface DataRoutesOptions {
   readonly answers: Answers;
   readonly inFlight: InFlight;
@@ -21,7 +21,7 @@ export interface DataRoutesOptions {
 
 /** `/db/execute`, `/db/query` and `/db/request`. */
 export class DataRoutes {
-  /** By path. */
+  /** The routes, keyed by path. */
   readonly routes: Readonly<Record<string, Route>>;
   readonly #options: DataRoutesOptions;
 
@@ -54,7 +54,7 @@ export class DataRoutes {
           return;
         }
         const reply = await this.#options.inFlight.run(() => this.#ask(kind, exchange, statements));
-        // What only read can be asked again.
+        // Only a read's result may be discarded, because the client can safely retry a read.
         if (kind === 'query' && !this.#options.answers.hasRoom(reply.body.length)) {
           const text = 'too many large answers wait for their clients, try again later';
           throw new QuorliteError('overloaded', text);
@@ -80,7 +80,7 @@ export class DataRoutes {
     return write(true);
   }
 
-  /** Answers with the number of the write in its queue, at once or when it is written. */
+  /** Queues a write and responds with its sequence number: at once, or with `wait` when done. */
   async #queue(exchange: Admitted, statements: readonly Statement[]): Promise<void> {
     const { answers, queues } = this.#options;
     const { access, database, key, name, parameters, response } = exchange;
@@ -123,7 +123,7 @@ export class DataRoutes {
     const { parameters, response } = exchange;
     const isElsewhere = parameters.redirect && error.code === 'not-leader';
     if (isElsewhere && this.#redirect(exchange)) return;
-    // Who wants to be sent to the leader is told when there is none.
+    // The client asked for a redirect but no leader is reachable: report `no-leader`.
     const refused = refuse(isElsewhere ? new QuorliteError('no-leader', '') : error);
     if (!refused.inResults) {
       answers.error(response, refused);
@@ -140,7 +140,7 @@ export class DataRoutes {
     });
   }
 
-  /** Sends the client to the leader; false when none is known. */
+  /** Redirects the client to the leader. Returns false if the leader's address is unknown. */
   #redirect(exchange: Admitted): boolean {
     const leader = exchange.database.leader();
     if (!isReachable(leader)) return false;
@@ -150,12 +150,12 @@ export class DataRoutes {
   }
 }
 
-/** Whether clients can be sent to `node`: it may serve only the application that it is part of. */
+/** Returns whether `node` has a client address. An embedded node may have none. */
 export function isReachable(node: NodeView | null): node is NodeView {
   return node !== null && node.clientAddress !== '';
 }
 
-/** The URL of the same request on another node; it names the database, whatever did so before. */
+/** Returns this request's URL on another node. The database name is always passed as `db=`. */
 export function locationOn(
   clientAddress: string,
   { target, name, parameters }: Pick<Admitted, 'target' | 'name' | 'parameters'>,
@@ -168,7 +168,7 @@ export function locationOn(
 
 const LATE = Symbol('late');
 
-/** What `promise` gives, or `LATE` after `timeoutMs`. */
+/** Returns the result of `promise`, or `LATE` after `timeoutMs`. */
 async function withinTime<T>(promise: Promise<T>, timeoutMs: number): Promise<T | typeof LATE> {
   const late = Promise.withResolvers<typeof LATE>();
   const timer = setTimeout(() => {
@@ -182,6 +182,6 @@ async function withinTime<T>(promise: Promise<T>, timeoutMs: number): Promise<T 
 }
 
 function secondsSince(since: number): number {
-  // Go counts nanoseconds.
+  // Round to whole nanoseconds, like rqlite's timings.
   return Math.max(1, Math.round((performance.now() - since) * 1e6)) / 1e9;
 }

@@ -5,7 +5,7 @@ import { parseObject } from './body-json.ts';
 import { type Admitted, bodyOf, type Handler, type Route } from './exchange.ts';
 import type { Answers } from './response.ts';
 
-/** `/databases` (ours): the databases of the cluster. */
+/** `/databases` (quorlite extension): manages the databases of the cluster. */
 export function databaseRoutes(
   databases: Databases,
   answers: Answers,
@@ -23,7 +23,7 @@ export function databaseRoutes(
       answers.json(response, await databases.create(name, timeoutMs), pretty);
       return;
     }
-    // With settings it is there afterwards, and has them, whether it was there before or not.
+    // With a body, PUT creates the database if necessary and then applies the settings.
     const settings = checkSettings(parseObject(body));
     await databases.create(name, timeoutMs, settings).catch((cause: unknown) => {
       if (!(cause instanceof QuorliteError) || cause.code !== 'name-taken') throw cause;
@@ -76,7 +76,7 @@ export function databaseRoutes(
   };
 }
 
-/** @throws {QuorliteError} `invalid-request` when it cannot be decoded */
+/** Decodes the path after `/databases/`. @throws {QuorliteError} `invalid-request` */
 function nameIn({ target }: Admitted): string {
   const text = target.path.slice('/databases/'.length);
   try {

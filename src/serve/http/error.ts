@@ -1,21 +1,21 @@
 import { type ErrorCode, type QuorliteError, messageOf } from '../../base/errors.ts';
 
-/** How rqlite's API says one error. */
+/** How rqlite's API reports one kind of error. */
 interface Wording {
-  /** On `/db/…`: inside a 200 as `error`, which rqlite's clients rely on; else as a status. */
+  /** If true, `/db/…` responds with 200 and an `error` field, as rqlite's clients expect. */
   readonly inResults: boolean;
-  /** The status where the error does not stand inside a 200. */
+  /** The HTTP status to use when the error is not reported in a 200 response. */
   readonly status: number;
-  /** Words rqlite's clients know; what they need not know word for word follows a colon. */
+  /** Builds the message: the exact text that rqlite's clients match, then any details. */
   readonly text: (message: string) => string;
 }
 
-/** What the client is told, and how. */
+/** An error response for the client. */
 export interface Refused {
   readonly inResults: boolean;
   readonly status: number;
   readonly text: string;
-  /** Ours to tell apart what rqlite's texts do not; in the header `X-QUORLITE-ERROR`. */
+  /** quorlite's error code, sent as `X-QUORLITE-ERROR`. It is more precise than rqlite's text. */
   readonly code: ErrorCode;
 }
 
@@ -26,17 +26,17 @@ const before =
   (message: string): string =>
     `${text}: ${message}`;
 
-/** 200 with an `error`, elsewhere `status`. */
+/** An error reported in a 200 response on `/db/…`, and with `status` on other routes. */
 function inside(status: number, text: (message: string) => string): Wording {
   return { inResults: true, status, text };
 }
 
-/** A status and a text everywhere. */
+/** An error reported with `status` on every route. */
 function outside(status: number, text: (message: string) => string): Wording {
   return { inResults: false, status, text };
 }
 
-/** Every code's answer; the texts are rqlite's where it has one. */
+/** The response for each error code, with rqlite's message where one exists. */
 const WORDINGS: Readonly<Record<ErrorCode, Wording>> = {
   'invalid-request': outside(400, asIs),
   forbidden: outside(403, asIs),
@@ -82,7 +82,7 @@ const WORDINGS: Readonly<Record<ErrorCode, Wording>> = {
   configuration: outside(500, asIs),
 };
 
-/** How to tell a client about `error`. */
+/** Converts `error` to an HTTP error response. */
 export function refuse(error: QuorliteError): Refused {
   const { inResults, status, text } = WORDINGS[error.code];
   return { inResults, status, text: text(messageOf(error)), code: error.code };

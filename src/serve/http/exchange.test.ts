@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { bodyOf } from './exchange.ts';
 import { DEFAULT_HTTP_LIMITS } from './limits.ts';
 
-test('long bodies that arrive together come in different turns of the event loop', async () => {
+test('concurrent large bodies are returned in separate event loop iterations', async () => {
   let turn = 0;
   const count = (): void => {
     turn++;
@@ -28,7 +28,7 @@ test('long bodies that arrive together come in different turns of the event loop
   assert(0 < first && first < second && second < third, turns.join(' '));
 });
 
-test('long bodies that wait for their turn take bounded memory', async () => {
+test('large bodies waiting to be parsed use bounded memory', async () => {
   const bytes = Buffer.alloc(DEFAULT_HTTP_LIMITS.bodyBytesTotalMax / 4);
   const read = (): Promise<Buffer> =>
     bodyOf({

@@ -12,67 +12,67 @@ import type { BodyOutcome } from './body.ts';
 import { DEFAULT_HTTP_LIMITS } from './limits.ts';
 import type { Parameters } from './parameters.ts';
 
-/** The database of requests that name none. */
+/** The default database. */
 export const MAIN = 'main';
 
-/** What a request line asks for. */
+/** The path and query string of a request. */
 export interface Target {
   readonly path: string;
-  /** What stands behind the `?`. */
+  /** The query string, without the `?`. */
   readonly query: string;
 }
 
-/** One request and the way its answer takes, whoever read it from the connection. */
+/** A request and its response, independent of which HTTP parser read the request. */
 export interface Exchange {
   readonly method: string;
   readonly target: Target;
   readonly sender: Sender;
-  /** Empty when the request has none. */
+  /** The `Content-Type` header, or empty if absent. */
   readonly contentType: string;
-  /** The level of reads in the field `X-Quorlite-Level`; empty when there is none. */
+  /** The read level from the `X-Quorlite-Level` header, or empty if absent. */
   readonly level: string;
-  /** The field `Idempotency-Key`; null when there is none. */
+  /** The `Idempotency-Key` header, or null if absent. */
   readonly key: string | null;
-  /** The field `X-Namespace`, libSQL's name for a database; empty when there is none. */
+  /** The database name from libSQL's `X-Namespace` header, or empty if absent. */
   readonly namespace: string;
-  /** The field `Last-Event-ID` of a browser that goes on with events; empty when there is none. */
+  /** The `Last-Event-ID` header, sent to resume an event stream, or empty if absent. */
   readonly lastEventId: string;
-  /** The trace that it belongs to; null: none. */
+  /** The request's trace context, or null. */
   readonly trace: TraceFields | null;
-  /** Calls `then` exactly once, possibly before it returns. */
+  /** Reads the whole body and calls `then` exactly once, possibly synchronously. */
   readonly readBody: (then: (outcome: BodyOutcome) => void) => void;
-  /** The body as it arrives, however long it is; instead of `readBody`. */
+  /** Streams the body without a size limit. Use either this or `readBody`. */
   readonly pieces: () => AsyncIterable<Uint8Array>;
   readonly response: StreamPort & Reader;
 }
 
-/** An exchange that passed the gate, for a route and a method that exist. */
+/** An authorized request that matched a route and a method. */
 export interface Admitted extends Exchange {
   readonly parameters: Parameters;
   readonly access: Access;
-  /** The database that it names, or `main`, and its name. */
+  /** The requested database, `main` by default. */
   readonly database: Database;
   readonly name: string;
-  /** When it began, by `performance.now`. */
+  /** The start time of the request, from `performance.now`. */
   readonly since: number;
 }
 
-/** Answers a request; what it throws is answered for it. */
+/** Handles a request. The router turns a thrown error into an error response. */
 export type Handler = (exchange: Admitted) => void | Promise<void>;
 
-/** What there is at a path. */
+/** The handlers and required permissions for a path. */
 export interface Route {
-  /** For the database that is named; none: everybody may ask. */
+  /** Permissions required on the requested database. Empty for a public route. */
   readonly permissions: readonly Permission[];
-  /** `HEAD` follows `GET`. */
+  /** Handlers by HTTP method. `HEAD` uses the `GET` handler. */
   readonly methods: Readonly<Partial<Record<string, Handler>>>;
-  /** Its bodies may be as long as a database. */
+  /** The route accepts uploads that exceed the body size limit, such as database files. */
   readonly hasLongBody?: true;
-  /** Used so often that its requests are read without Node's HTTP server. */
+  /** Requests for this route use the fast path, which bypasses Node's HTTP server. */
   readonly isFrequent?: true;
 }
 
-/** Where a request comes from, as Node's server read it. */
+/** Extracts the headers that the gate checks from a request parsed by Node. */
 export function senderOf({ headers }: IncomingMessage): Sender {
   return {
     host: headers.host ?? '',
@@ -82,19 +82,19 @@ export function senderOf({ headers }: IncomingMessage): Sender {
   };
 }
 
-/** The database that a request names the way libSQL's clients do; empty when it names none. */
+/** Returns the database name from libSQL's `X-Namespace` header, or an empty string. */
 export function namespaceIn({ headers }: IncomingMessage): string {
   return String(headers['x-namespace'] ?? '');
 }
 
-/** The trace that a request belongs to. */
+/** Returns the request's W3C trace context, or null. */
 export function traceIn({ headers }: IncomingMessage): TraceFields | null {
   const { traceparent, tracestate = '' } = headers;
   if (traceparent === undefined) return null;
   return { traceparent: String(traceparent), tracestate: String(tracestate) };
 }
 
-/** Takes a request's target apart; clients of proxies may send a whole URL. */
+/** Splits a request target into path and query. Accepts absolute URLs, as sent to proxies. */
 export function parseTarget(url: string): Target {
   const start = url.startsWith('/') ? 0 : pathStart(url);
   const mark = url.indexOf('?', start);
@@ -107,18 +107,18 @@ function pathStart(url: string): number {
   return authority === null ? 0 : authority[0].length;
 }
 
-/** To parse a longer body, or message, takes so long that others wait for it. */
+/** Parsing a body or message of this size noticeably blocks the event loop. */
 const LONG_BODY_BYTES = 262_144;
 
-/** The turn of the event loop for the long body that arrived last. */
+/** Resolves when the most recent large body may be parsed. */
 let lastTurn: Promise<void> = Promise.resolve();
 
-/** Bytes of long bodies that wait for theirs; they are not counted among those that arrive. */
+/** Total size of large bodies waiting to be parsed, counted separately from incoming bodies. */
 let waitingBytes = 0;
 
 /**
- * Reads the body. Each long one comes in a turn of the event loop of its own: between two of them
- * the node sends its heartbeats and answers small requests.
+ * Reads the body. Only one large body is returned per event loop iteration, so the node can send
+ * heartbeats and serve small requests in between.
  *
  * @throws {QuorliteError} `too-large`, `overloaded`
  */
@@ -133,11 +133,15 @@ export async function bodyOf({ readBody }: Pick<Exchange, 'readBody'>): Promise<
   return bytes;
 }
 
-/** When to parse a body or message; null: now. @throws {QuorliteError} `overloaded` */
+/**
+ * Returns a promise to await before parsing a large body, or null for a small one.
+ *
+ * @throws {QuorliteError} `overloaded`
+ */
 export function turnFor(bytes: number): Promise<void> | null {
   if (bytes < LONG_BODY_BYTES) return null;
   const isCrowded = waitingBytes + bytes > DEFAULT_HTTP_LIMITS.bodyBytesTotalMax;
-  // One alone may be as long as its node allows.
+  // A single waiting body is always accepted: the configured size limit may exceed this total.
   if (isCrowded && waitingBytes > 0) throw bodyError({ kind: 'crowded' });
   waitingBytes += bytes;
   lastTurn = lastTurn.then(async () => {
@@ -147,7 +151,7 @@ export function turnFor(bytes: number): Promise<void> | null {
   return lastTurn;
 }
 
-/** Why there is no body. */
+/** Converts a failure to read a body into an error. */
 export function bodyError(outcome: Exclude<BodyOutcome, { kind: 'body' }>): QuorliteError {
   switch (outcome.kind) {
     case 'too-large':

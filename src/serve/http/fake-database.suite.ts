@@ -28,12 +28,12 @@ export type Call =
   | { readonly kind: 'transfer'; readonly to: string | null; readonly timeoutMs: number }
   | { readonly kind: 'remove'; readonly id: string; readonly timeoutMs: number };
 
-/** An answer whose body is `text`. */
+/** Builds a reply whose body is `text`. */
 export function replyOf(text: string, transaction: string | null = null): Reply {
   return { body: Buffer.from(text, 'utf8'), index: 7, servedBy: '127.0.0.1:4001', transaction };
 }
 
-/** A node of a cluster of three; the first one leads. */
+/** Builds one node of a three-node cluster, in which node 1 is the leader. */
 export function nodeOf(number: number, changes: Partial<NodeView> = {}): NodeView {
   return {
     id: `n${number}`,
@@ -49,24 +49,24 @@ export function nodeOf(number: number, changes: Partial<NodeView> = {}): NodeVie
   };
 }
 
-/** A database that does what a test says and notes what it was asked. */
+/** A fake database that returns scripted replies and records its calls. */
 export class FakeDatabase implements Database {
   readonly calls: Call[] = [];
   readonly abandoned: string[] = [];
   readonly backups: BackupRequest[] = [];
-  /** Of the last request. */
+  /** The `reader` of the most recent request. */
   reader: Reader | undefined;
-  /** What `execute` and `query` answer; a test may put a function here that never settles. */
+  /** Produces the replies of `execute` and `query`. Tests may replace it to delay a reply. */
   onData: (call: Call & { kind: 'execute' | 'query' }) => Promise<Reply> = (call) =>
     Promise.resolve(call.kind === 'execute' ? replyOf('{}') : replyOf(SELECT_ONE));
-  /** What the other promises reject with; null: they resolve. */
+  /** If set, the other asynchronous methods reject with this error. */
   failure: QuorliteError | null = null;
   leaderNode: NodeView | null = nodeOf(1);
   members: readonly NodeView[] = [nodeOf(2), nodeOf(1), nodeOf(3, { voter: false })];
   ready: Readiness = { leader: '127.0.0.1:4001', store: true, caughtUp: true };
   checksums: readonly NodeChecksum[] = [];
   compacted = true;
-  /** Of a backup. */
+  /** The data that `backup` returns. */
   pieces: Iterable<Uint8Array> | AsyncIterable<Uint8Array> = [Buffer.from('all')];
   statusChanges: Partial<DatabaseStatus> = {};
 
@@ -84,7 +84,7 @@ export class FakeDatabase implements Database {
     this.calls.push({ kind: 'abandon', transaction });
   }
 
-  /** By words that tests use. */
+  /** Detects writes by keyword, which is enough for the SQL in tests. */
   onlyReads(statements: readonly Statement[]): boolean {
     return !statements.some(({ sql }) => /\b(?:create|delete|insert|update)\b/i.test(sql));
   }

@@ -24,7 +24,7 @@ import { PLAIN_OPTIONS } from './server.suite.ts';
  */
 const TESTDATA = new URL('./testdata/', import.meta.url);
 
-/** A field that Node's HTTP server ignores, and that has it read the request. */
+/** A header that has no effect except to move the request from the fast path to Node's server. */
 const NOT_PLAIN = 'TE: trailers\r\n';
 
 for (const [name, more] of readdirSync(TESTDATA).flatMap((file) => [
@@ -32,7 +32,7 @@ for (const [name, more] of readdirSync(TESTDATA).flatMap((file) => [
   [file, NOT_PLAIN] as const,
 ])) {
   const way = more === '' ? 'read either way' : "read by Node's server";
-  test(`HttpServer answers as ${name} says, ${way}`, async () => {
+  test(`HttpServer responses match ${name}, ${way}`, async () => {
     const database = new FakeDatabase();
     const server = new HttpServer({ ...PLAIN_OPTIONS, databases: databasesOf(database) });
     await server.listen('127.0.0.1:0');
@@ -48,7 +48,7 @@ for (const [name, more] of readdirSync(TESTDATA).flatMap((file) => [
   });
 }
 
-/** Plays one exchange and returns its block as it came out. */
+/** Replays one request from a golden file and returns the block with the actual response. */
 async function converse(
   { client, database, more }: { client: RawClient; database: FakeDatabase; more: string },
   block: string,
@@ -87,7 +87,7 @@ function reset(database: FakeDatabase): void {
   });
 }
 
-/** `replies BODY`, `opens TRANSACTION BODY`, `fails CODE: MESSAGE`, `has no leader`, and so on. */
+/** Configures the fake database from a directive such as `replies BODY` or `has no leader`. */
 function script(database: FakeDatabase, words: string): void {
   const [verb, rest = ''] = words.split(/ (.*)/s);
   if (verb === 'replies') {
@@ -106,7 +106,7 @@ function script(database: FakeDatabase, words: string): void {
   }
 }
 
-/** `␞` stands for the mark between Hrana's results, `⏎` for the end of a line. */
+/** Expands `␞` to the separator between Hrana results, and `⏎` to a newline. */
 function markedOf(text: string): string {
   return text.replaceAll('␞', '\u001e').replaceAll('⏎', '\n');
 }
@@ -126,7 +126,7 @@ const STATES: Readonly<Record<string, Partial<FakeDatabase>>> = {
   'has nothing to compact': { compacted: false },
 };
 
-/** Only what differs from the usual. */
+/** Formats a database call, omitting options that have their default value. */
 function describe(call: Call): string {
   if (call.kind === 'transfer' || call.kind === 'remove') {
     return `${call.kind} ${call.kind === 'remove' ? call.id : call.to} ${call.timeoutMs}`;
@@ -142,7 +142,7 @@ function describe(call: Call): string {
     forward: true,
     ...NO_BOUNDS,
   };
-  // Reads give rows in any case.
+  // Reads always return rows, so `rows` is shown only for writes.
   const shown = { transaction, ...(call.kind === 'execute' ? { rows } : {}), ...rest };
   const unusual = Object.entries(shown).filter(([name, value]) => usual[name] !== value);
   const texts = statements.map(({ sql, positional, named, condition }) =>
@@ -159,7 +159,7 @@ function describe(call: Call): string {
   return [call.kind, ...options, texts.join('; ')].join(' ');
 }
 
-/** Integers end in `n`, numbers without are REAL. */
+/** Formats a value. Integers get the suffix `n`, to distinguish them from REAL values. */
 function show(value: unknown): string {
   if (value instanceof Uint8Array) return `x'${Buffer.from(value).toString('hex')}'`;
   return typeof value === 'bigint' ? `${value}n` : JSON.stringify(value);

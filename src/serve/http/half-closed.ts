@@ -1,21 +1,20 @@
 import type { Socket } from 'node:net';
 
-/** Every answer begins with this, whatever it says. */
+/** The prefix of every response, regardless of its status. */
 const BEGINNING = 'HTTP/1.1 ';
 
-/** How often another byte of it is sent: all of them take longer than a slow way there and back. */
+/** Interval between probe bytes. Sending all of them takes longer than a slow round trip. */
 const BYTE_MS = 250;
 
 /**
- * Finds out whether a client that will send nothing more still waits for its answer. One that has
- * closed its half of the connection and one that has left look the same until something is sent to
- * them: then the connection of the latter breaks. So while `isAnswering`, the beginning of the
- * answer is sent ahead, byte by byte.
+ * Detects whether a client that has stopped sending is still waiting for its response. A
+ * half-closed connection looks like a closed one until the server writes to it. So while
+ * `isAnswering` is true, this sends the start of the response early, one byte at a time.
  */
 export function sendAhead(socket: Socket, isAnswering: () => boolean): void {
   const write = socket.write.bind(socket);
   let sent = 0;
-  /** The next answer: without what its client has. */
+  /** Writes the response, skipping the bytes that were already sent as probes. */
   const writeRest = (head: string, ...rest: [BufferEncoding]): boolean => {
     socket.write = write;
     const text = head.slice(sent);

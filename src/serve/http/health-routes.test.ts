@@ -9,7 +9,7 @@ import { healthRoutes } from './health-routes.ts';
 import { parseParameters } from './parameters.ts';
 import { Answers } from './response.ts';
 
-test('/readyz says that the node does not know its users, or is stopping', async () => {
+test('/readyz fails before users are loaded and while the node is stopping', async () => {
   const answers = new Answers({
     allowOrigin: null,
     asksUsers: () => false,

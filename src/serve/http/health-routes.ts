@@ -9,7 +9,7 @@ import type { Answers } from './response.ts';
 
 const PLAIN = formatToNumber(PLAIN_FORMAT);
 
-/** Routes for those who watch processes. */
+/** Liveness and readiness routes. */
 export function healthRoutes(
   answers: Answers,
   users: Pick<Users, 'arePending'>,
@@ -24,7 +24,7 @@ export function healthRoutes(
   };
 }
 
-/** Whether this node can serve, part by part, in rqlite's words. */
+/** `GET /readyz`: reports the readiness of each component, in rqlite's format. */
 function readyzHandler(answers: Answers, users: Pick<Users, 'arePending'>): Handler {
   return async ({ response, parameters, database }) => {
     const lines = ['[+]node ok'];
@@ -76,7 +76,7 @@ async function checkParts(
   else fails(`[+]db not ok: (${problem})`);
 }
 
-/** Reads something from the database file; null when that works. */
+/** Runs a test query. Returns the error message, or null on success. */
 async function queryProblem(database: Database, timeoutMs: number): Promise<string | null> {
   try {
     const { body } = await database.query({

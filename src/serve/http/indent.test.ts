@@ -5,7 +5,7 @@ import * as fc from 'fast-check';
 
 import { indentJson } from './indent.ts';
 
-test('indentJson() writes what JSON.stringify() writes with four spaces', () => {
+test('indentJson() matches JSON.stringify() with four spaces', () => {
   fc.assert(
     fc.property(fc.jsonValue(), (value) => {
       assert.equal(indentJson(JSON.stringify(value)), JSON.stringify(value, null, 4));
@@ -29,7 +29,7 @@ test('indentJson() keeps empty arrays and objects on their line', () => {
   assert.equal(indentJson('{"a":{},"b":[]}'), '{\n    "a": {},\n    "b": []\n}');
 });
 
-test('indentJson() goes as deep as the text does', () => {
+test('indentJson() handles deep nesting', () => {
   const deep = indentJson('['.repeat(500) + '1' + ']'.repeat(500));
   assert.ok(deep.startsWith('[\n    [\n        [\n'));
   assert.equal(deep.split('\n').length, 1_001);

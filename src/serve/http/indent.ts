@@ -3,15 +3,15 @@ import { endOfString } from './json-text.ts';
 const INDENT = '    ';
 
 /**
- * `json` (compact, as one line) spread over lines like Go's `json.MarshalIndent` with four spaces:
- * tokens are copied, never interpreted, so that no digit of a number is lost.
+ * Indents compact JSON like Go's `json.MarshalIndent` with four spaces. Tokens are copied without
+ * parsing, so numbers keep all their digits.
  *
- * Only ASCII characters mean something here, so the text may as well be bytes read as latin1.
+ * Only ASCII characters are interpreted, so `json` may be UTF-8 bytes decoded as latin1.
  */
 export function indentJson(json: string): string {
   let out = '';
   let depth = 0;
-  // Start of what was seen and not yet copied.
+  // Start of the input that has not been copied to `out` yet.
   let pending = 0;
   for (let at = 0; at < json.length; at++) {
     switch (json.charCodeAt(at)) {
@@ -20,7 +20,7 @@ export function indentJson(json: string): string {
         break;
       case 0x5b: // [
       case 0x7b: {
-        // Empty ones stay as they are; in ASCII both closing brackets are their opening one + 2.
+        // Keep `[]` and `{}` on one line. In ASCII, a closing bracket is its opening bracket + 2.
         if (json.charCodeAt(at + 1) === json.charCodeAt(at) + 2) {
           at++;
           break;
@@ -56,7 +56,7 @@ function newLine(depth: number): string {
   let line = newLines[depth];
   if (line === undefined) {
     line = `\n${INDENT.repeat(depth)}`;
-    // Deeper lines are made anew: answers that deep are rare.
+    // Deeper nesting is rare, so it is not cached.
     if (depth <= 16) newLines[depth] = line;
   }
   return line;

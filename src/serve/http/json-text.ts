@@ -1,23 +1,23 @@
-/** JSON texts before they are parsed. */
+/** Checks on JSON text that run before it is parsed. */
 
 import { QuorliteError } from '../../base/errors.ts';
 
-/** What smaller texts hold is parsed in milliseconds, whatever it is. */
+/** Any JSON up to this length parses in milliseconds, so it is not checked. */
 const UNCHECKED_LENGTH_MAX = 65_536;
 
-/** Arrays and objects: their parser needs a hundred times as long for one as for a character. */
+/** Maximum number of arrays and objects. Parsing one costs as much as a hundred characters. */
 const CONTAINERS_MAX = 400_000;
 
 const STRINGS_MAX = 2_000_000;
 
-/** Names that differ: each takes V8 some microseconds. */
+/** Maximum number of distinct keys. Each costs V8 a few microseconds. */
 const NAMES_MAX = 100_000;
 
-/** V8 tells names above 16,383 characters apart only by comparing each with all others. */
+/** Maximum key length. V8 needs quadratic time for keys longer than 16,383 characters. */
 const NAME_LENGTH_MAX = 1_000;
 
 /**
- * Refuses what would take `JSON.parse` many seconds. Long strings and long arrays of numbers pass.
+ * Rejects JSON that would take seconds to parse. Long strings and number arrays are allowed.
  *
  * @throws {QuorliteError} `too-large`, naming the limit
  */
@@ -40,7 +40,7 @@ export function checkJson(json: string): void {
       case 0x7b: // {
         containers++;
         break;
-      case 0x3a: // : behind a name
+      case 0x3a: // : after a key
         if (end - start > NAME_LENGTH_MAX) throw tooLarge(NAME_LENGTH_MAX, 'characters in a name');
         if (names.size <= NAMES_MAX) names.add(json.slice(start, end));
         break;
@@ -52,14 +52,14 @@ export function checkJson(json: string): void {
   if (names.size > NAMES_MAX) throw tooLarge(NAMES_MAX, 'different names');
 }
 
-/** Index of the quotation mark that ends the string beginning at `start`; without one, the end. */
+/** Returns the index of the closing quote of the string at `start`, or the length if unclosed. */
 export function endOfString(json: string, start: number): number {
   let at = json.indexOf('"', start + 1);
   while (at > 0 && isEscaped(json, at)) at = json.indexOf('"', at + 1);
   return at < 0 ? json.length : at;
 }
 
-/** Whether an odd number of backslashes stands before `at`. */
+/** Returns whether an odd number of backslashes precedes position `at`. */
 function isEscaped(json: string, at: number): boolean {
   let slash = at - 1;
   while (json.charCodeAt(slash) === 0x5c) slash--;

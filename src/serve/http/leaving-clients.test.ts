@@ -11,7 +11,7 @@ const LEAVES = {
   'resets its connection': 'resetAndDestroy',
 } as const;
 
-/** The database holds the next request until its reader leaves, or `reply` is called. */
+/** Blocks the next database request until its client disconnects or `reply` is called. */
 function hold(database: FakeDatabase): {
   readonly asked: Promise<void>;
   readonly left: Promise<void>;
@@ -42,7 +42,7 @@ function hold(database: FakeDatabase): {
 for (const [way, fields] of Object.entries(WAYS)) {
   const request = `GET /db/query?q=SELECT+1 HTTP/1.1\r\nHost: a\r\n${fields}\r\n`;
   for (const [what, leave] of Object.entries(LEAVES)) {
-    test(`a read is given up when its client ${what}; ${way}`, async () => {
+    test(`a read is cancelled when its client ${what}; ${way}`, async () => {
       await using setup = await setUp({ inFlightMax: 1 });
       const { asked, left } = hold(setup.database);
       const client = await setup.connect();
@@ -55,7 +55,7 @@ for (const [way, fields] of Object.entries(WAYS)) {
       assert.match(await other.answer(), /^HTTP\/1.1 200/);
     });
 
-    test(`what was sent behind a read does not hide that its client ${what}; ${way}`, async () => {
+    test(`a read with pipelined data is cancelled when its client ${what}; ${way}`, async () => {
       await using setup = await setUp();
       const { asked, left } = hold(setup.database);
       const client = await setup.connect();
@@ -72,7 +72,7 @@ for (const [way, fields] of Object.entries(WAYS)) {
     });
   }
 
-  test(`a transaction learns that its client closes its connection; ${way}`, async () => {
+  test(`a transaction is notified when its client disconnects; ${way}`, async () => {
     await using setup = await setUp();
     const { asked, left } = hold(setup.database);
     const client = await setup.connect();
@@ -84,7 +84,7 @@ for (const [way, fields] of Object.entries(WAYS)) {
     await left;
   });
 
-  test(`a client that has closed its half of the connection gets its answers; ${way}`, async () => {
+  test(`a half-closed connection still receives its responses; ${way}`, async () => {
     await using setup = await setUp();
     const client = await setup.connect();
     const second = hold(setup.database);
@@ -92,7 +92,7 @@ for (const [way, fields] of Object.entries(WAYS)) {
     client.socket.end(request + request);
     for (const { asked, reply } of [first, second]) {
       await asked;
-      // The beginning of the answer comes ahead of it.
+      // The server sends the first bytes of the response early, to probe the connection.
       await client.received('H');
       reply('{"late":1}');
       assert.match(await client.answer(), /^HTTP\/1.1 200 OK\r\n[^]*"late":1/);
@@ -100,7 +100,7 @@ for (const [way, fields] of Object.entries(WAYS)) {
     await client.closed();
   });
 
-  test(`a connection keeps nothing of the reads that it has had; ${way}`, async () => {
+  test(`a connection drops the disconnect callbacks of finished reads; ${way}`, async () => {
     await using setup = await setUp();
     let calls = 0;
     setup.database.onData = () => {
@@ -119,7 +119,7 @@ for (const [way, fields] of Object.entries(WAYS)) {
   });
 }
 
-test('a client of HTTP/1.0 that has closed its half gets its answer', async () => {
+test('a half-closed HTTP/1.0 connection still receives its response', async () => {
   await using setup = await setUp();
   const { asked, reply } = hold(setup.database);
   const client = await setup.connect();

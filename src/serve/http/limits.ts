@@ -1,44 +1,44 @@
-/** Bounds of the HTTP server; all of them answer or close with a reason, none grows quietly. */
+/** Resource limits of the HTTP server. Exceeding one causes an error response or a disconnect. */
 export interface HttpLimits {
-  /** Of one request body. */
+  /** Maximum size of one request body. */
   readonly bodyBytesMax: number;
-  /** Of all bodies that are being received and parsed at one time, without their beginnings. */
+  /** Maximum total size of bodies being received and parsed, excluding the first 64 KiB of each. */
   readonly bodyBytesTotalMax: number;
-  /** Open connections; beyond, a new one takes the place of the one that rests for longest. */
+  /** Maximum open connections. At the limit, a new one replaces the one idle for longest. */
   readonly connectionsMax: number;
-  /** Statements requests handed to the database and not answered yet. */
+  /** Maximum number of SQL requests that the databases process concurrently. */
   readonly inFlightMax: number;
-  /** Of large answers that their clients have not taken; beyond, slow clients lose theirs. */
+  /** Maximum total size of buffered large responses. Above it, slow clients are disconnected. */
   readonly untakenBytesMax: number;
-  /** Requests that one connection may send ahead of their answers. */
+  /** Maximum number of pipelined requests per connection. */
   readonly pipelinedMax: number;
-  /** Request line and header fields together; `GET /db/query?q=…` carries SQL there. */
+  /** Maximum size of the request line and headers, including the SQL of `GET /db/query?q=…`. */
   readonly headerBytesMax: number;
-  /** From the first byte of a request to the end of its head. */
+  /** Time limit from the first byte of a request to the end of its headers. */
   readonly headersTimeoutMs: number;
-  /** From the first byte of a request to the last of its body. */
+  /** Time limit from the first byte of a request to the end of its body. */
   readonly requestTimeoutMs: number;
-  /** How long a connection may rest between requests. */
+  /** How long a connection may be idle between requests. */
   readonly keepAliveTimeoutMs: number;
 }
 
 /**
- * When room for large bodies or large answers is needed, clients that send or take theirs more
- * slowly than this lose them; bytes per millisecond.
+ * Minimum transfer rate in bytes per millisecond. Slower clients are disconnected when the memory
+ * for large bodies or responses runs out.
  */
 export const CLIENT_RATE_MIN = 1_024;
 
 const MEBIBYTE = 1024 * 1024;
 
-/** What a server gets when nothing else is asked for. */
+/** The default limits of the HTTP server. */
 export const DEFAULT_HTTP_LIMITS: HttpLimits = {
   bodyBytesMax: 64 * MEBIBYTE,
-  // Four of the largest at a time.
+  // Four bodies of the maximum size.
   bodyBytesTotalMax: 256 * MEBIBYTE,
-  // Eight of the largest.
+  // Eight responses of the maximum size.
   untakenBytesMax: 512 * MEBIBYTE,
   connectionsMax: 10_000,
-  // More would wait longer than clients do: at 40,000 writes per second this is 0.1 s.
+  // Bounds queueing delay: this is 0.1 s of work at 40,000 writes per second.
   inFlightMax: 4_096,
   pipelinedMax: 256,
   headerBytesMax: 64 * 1024,

@@ -3,7 +3,7 @@ import type { Admitted, Handler, Route } from './exchange.ts';
 import type { Answers } from './response.ts';
 import { runScript } from './run-script.ts';
 
-/** What a SQLite file begins with. */
+/** The first bytes of every SQLite database file. */
 const MAGIC = Buffer.from('SQLite format 3\0');
 
 /** `POST /db/load` and `/boot`: a SQLite file replaces the database, a script is executed on it. */
@@ -32,7 +32,7 @@ export function loadRoutes(
   return { '/db/load*': route(load), '/boot': route(boot) };
 }
 
-/** The body, of which the first bytes were looked at. */
+/** Peeks at the body. Returns its first bytes and an iterable over the whole body. */
 async function begin({ pieces }: Admitted): Promise<{
   readonly head: Buffer;
   readonly pieces: AsyncIterable<Uint8Array>;

@@ -5,7 +5,7 @@ import type { Handler, Route } from './exchange.ts';
 import type { Answers } from './response.ts';
 import { subDocument } from './status.ts';
 
-/** `GET /metrics` for Prometheus (ours), and `GET /debug/vars`. */
+/** `GET /metrics` for Prometheus (quorlite extension), and `GET /debug/vars`. */
 export function monitoringRoutes(
   answers: Answers,
   sources: MonitoringSources,

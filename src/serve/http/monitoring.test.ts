@@ -24,7 +24,7 @@ test('/metrics counts requests by route and outcome, and errors by code', async 
   assert.match(text, /^quorlite_build_info{version="0\.1\.0",node="v\d/m);
 });
 
-test('/debug/vars has the names of rqlite, and gives a part of it', async () => {
+test('/debug/vars uses the names of rqlite and can return a single section', async () => {
   await using setup = await setUp();
   await fetch(`http://${setup.server.address}/snapshot`, { method: 'POST' });
   const { text } = await get(setup, '/debug/vars');
@@ -44,7 +44,7 @@ test('/debug/vars has the names of rqlite, and gives a part of it', async () => 
   });
 });
 
-test('/debug/pprof takes one profile at a time, and ends it when its client leaves', async () => {
+test('/debug/pprof takes one profile at a time and stops it on disconnect', async () => {
   await using setup = await setUp();
   const profile = await get(setup, '/debug/pprof/profile?seconds=0.05');
   assert('samples' in (JSON.parse(profile.text) as object));
@@ -55,12 +55,12 @@ test('/debug/pprof takes one profile at a time, and ends it when its client leav
   await setup.arrived();
   assert.equal((await get(setup, '/debug/pprof/heap')).status, 503);
   await client[Symbol.asyncDispose]();
-  // A heap of this process, which many tests share, would take long.
+  // Use a CPU profile: a heap snapshot of this shared test process would be slow.
   const next = '/debug/pprof/profile?seconds=0.05';
   while ((await get(setup, next)).status === 503);
 });
 
-test('a heap needs a permission that sees everything', async () => {
+test('a heap snapshot requires more than the status permission', async () => {
   const users = new Users([parseUser({ username: '*', perms: ['status'] })]);
   await using setup = await setUp({}, { users });
   assert.equal((await get(setup, '/debug/pprof/')).status, 200);

@@ -7,7 +7,7 @@ import type { Reader } from '../../base/reader.ts';
 import type { StreamPort } from './answer-port.ts';
 import type { Turns } from './turns.ts';
 
-/** An answer that Node's HTTP server writes. With its end, the turn of its connection ends. */
+/** A response written by Node's HTTP server. Ending it starts the connection's next request. */
 export class NodeAnswer implements StreamPort, Reader {
   isError = false;
   readonly #response: ServerResponse;
@@ -37,7 +37,7 @@ export class NodeAnswer implements StreamPort, Reader {
   }
 
   get writableEnded(): boolean {
-    // A stream that broke off has sent its head: Node throws on a second one.
+    // An aborted stream counts as ended, because Node throws if headers are written twice.
     return this.#response.writableEnded || (this.#response.headersSent && this.#response.destroyed);
   }
 

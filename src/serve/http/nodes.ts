@@ -4,8 +4,8 @@ import type { NodeView } from '../../db/request.ts';
 import { escapedJson } from './response.ts';
 
 /**
- * A node as `/nodes` and `/leader` show it, in rqlite's order of keys; empty ones are left out.
- * Unlike rqlite's, it has `api_addr` when the node does not answer, too.
+ * Formats a node for `/nodes` and `/leader`, with rqlite's key order and without empty fields.
+ * Unlike rqlite, it includes `api_addr` even for an unreachable node.
  */
 export function nodeDocument(node: NodeView): Readonly<Record<string, unknown>> {
   const time = node.roundTripMs / 1e3;
@@ -22,14 +22,14 @@ export function nodeDocument(node: NodeView): Readonly<Record<string, unknown>> 
   };
 }
 
-/** `/nodes` in the form `version` names: `2` is a list, all others a map by id. */
+/** Encodes the `/nodes` response: a list if `version` is `2`, otherwise a map by node id. */
 export function nodesJson(nodes: readonly NodeView[], version: string): string {
   const sorted = nodes.toSorted((left, right) => {
     if (left.id === right.id) return 0;
     return left.id < right.id ? -1 : 1;
   });
   if (version === '2') return escapedJson({ nodes: sorted.map(nodeDocument) });
-  // By hand: an object of ours would put ids that are numbers first.
+  // Built as text, because a JavaScript object would move numeric ids to the front.
   const members = sorted.map(
     (node) => `${escapedJson(node.id)}:${escapedJson(nodeDocument(node))}`,
   );

@@ -4,27 +4,27 @@ import { QuorliteError } from '../../base/errors.ts';
 import { endOfString } from './json-text.ts';
 
 /**
- * `JSON.parse` gives the same number for `2` and `2.0`, and loses digits of large integers; SQLite
- * tells them apart. So numbers whose text matters become strings that begin with this mark, which
- * no client knows. (A reviver sees the text of numbers, too, and costs eight times as much.) It is
- * short, as a body may hold many, and JSON needs no escape for it.
+ * `JSON.parse` returns the same number for `2` and `2.0`, which SQLite distinguishes, and rounds
+ * large integers. Such numbers are therefore turned into strings with this random prefix before
+ * parsing. (A reviver could see the source text too, but is eight times slower.) The prefix is
+ * short and needs no JSON escaping.
  */
 const MARK = `\x7f${randomBytes(6).toString('base64')}`;
 
-/** Marked numbers of one text: a million takes a second. */
+/** Maximum marked numbers per body. Processing a million takes one second. */
 const NUMBERS_MAX = 1_000_000;
 
-/** No number needs more; an integer of a million digits takes a second to convert. */
+/** Maximum digits per number. Converting an integer of a million digits takes one second. */
 const DIGITS_MAX = 1000;
 
 /**
- * Numbers with a fraction, an exponent, or so many digits that some may be lost. Of a longer one
- * the beginning is enough, and more would need too much of a stack.
+ * Matches numbers with a fraction, an exponent, or enough digits to lose precision. The match
+ * length is capped to avoid a stack overflow in the regular expression engine.
  */
 const MATTERS = /-?(?:\d{1,15}[.eE]|\d{16})[-+.eE\d]{0,1000}/g;
 
 /**
- * Marks the numbers of a JSON text whose own text matters.
+ * Turns the numbers that `JSON.parse` could alter into strings prefixed with `MARK`.
  *
  *     sourceOf(JSON.parse(markNumbers('[2.0]'))[0]); // '2.0'
  *
@@ -45,7 +45,7 @@ export function markNumbers(json: string): string {
   return parts.join('');
 }
 
-/** Counted before they are replaced: `replace` finds all of them before it calls anything. */
+/** Enforces the limit before `replace` runs, because `replace` collects all matches first. */
 function countNumbers(part: string, max: number): number {
   let count = 0;
   MATTERS.lastIndex = 0;
@@ -63,7 +63,7 @@ function mark(source: string): string {
   return `"${MARK}${source}"`;
 }
 
-/** The text of a marked number; null: this string is none. */
+/** Returns the source text of a marked number, or null for an ordinary string. */
 export function sourceOf(text: string): string | null {
   return text.charCodeAt(0) === 0x7f && text.startsWith(MARK) ? text.slice(MARK.length) : null;
 }

@@ -29,12 +29,12 @@ This is its HTTP API, which is rqlite's and libSQL's:
   GET  /healthz        whether this process lives
 `;
 
-/** `/`, and parts of rqlite's API that have little to do here. */
+/** The landing page, and minor routes that exist for compatibility with rqlite. */
 export function otherRoutes(answers: Answers): Readonly<Record<string, Route>> {
   const landing: Handler = ({ response }) => {
     answers.text(response, 200, LANDING);
   };
-  // rqlite changes statements before it replicates them. Here they are executed as they are.
+  // rqlite rewrites statements before replicating them. quorlite does not, so it echoes them.
   const sql: Handler = async (exchange) => {
     const { parameters, response } = exchange;
     if (exchange.method !== 'POST' && parameters.query === null)
@@ -44,7 +44,7 @@ export function otherRoutes(answers: Answers): Readonly<Record<string, Route>> {
     });
     answers.json(response, { results }, parameters.pretty);
   };
-  // What was sent to other nodes is removed at once, and there is no second write-ahead log.
+  // Nothing to reap: snapshots are deleted once sent, and they have no WAL files to checkpoint.
   const reap: Handler = ({ response, parameters }) => {
     answers.json(response, { snapshots_reaped: 0, wals_checkpointed: 0 }, parameters.pretty);
   };
@@ -66,7 +66,7 @@ interface Manifest {
   readonly dependencies?: Readonly<Record<string, string>>;
 }
 
-/** The product and the packages that it uses, a line each. */
+/** Lists the licenses of quorlite and its dependencies, one per line. */
 function licenseList(): string {
   const own = manifestOf('..');
   const used = Object.keys(own?.dependencies ?? {}).map(manifestOf);
@@ -76,7 +76,7 @@ function licenseList(): string {
   return lines.join('');
 }
 
-/** Null when it is not there: applications can put everything into one file. */
+/** Reads a package's package.json. Returns null if it is missing, as in a bundled application. */
 function manifestOf(name: string): Manifest | null {
   const path = findPackageJSON(name, import.meta.url);
   return path === undefined ? null : (JSON.parse(readFileSync(path, 'utf8')) as Manifest);

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { parseParameters } from './parameters.ts';
 
-test('parseParameters() takes no timeout above one hour, and any freshness', () => {
+test('parseParameters() caps timeouts at one hour, but not freshness', () => {
   const query = 'timeout=90m&db_timeout=2h&linearizable_timeout=61m&freshness=48h';
   const { parameters } = parseParameters(query);
   assert.equal(parameters?.timeoutMs, 3_600_000);

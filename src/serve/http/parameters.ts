@@ -11,49 +11,49 @@ export interface Parameters {
   readonly transaction: boolean;
   readonly associative: boolean;
   readonly blobArray: boolean;
-  /** (ours) Errors of statements with SQLite's names for them. */
+  /** quorlite extension: include SQLite's error codes in statement errors. */
   readonly errorCodes: boolean;
   readonly qualifyColumns: boolean;
-  /** (ours) Integers as texts. */
+  /** quorlite extension: return integers as strings. */
   readonly integerTexts: boolean;
   readonly queue: boolean;
-  /** Answer a queued write when it is written. */
+  /** Respond to a queued write only after it has been executed. */
   readonly wait: boolean;
   readonly redirect: boolean;
   readonly raftIndex: boolean;
   readonly noLeader: boolean;
   readonly nonVoters: boolean;
   readonly sync: boolean;
-  /** `/verify` (ours): every node reads its whole disk. */
+  /** quorlite extension for `/verify`: every node reads its whole database from disk. */
   readonly full: boolean;
   readonly level: ReadLevel | 'auto';
-  /** Bounds the whole request; zero and below mean the default. */
+  /** Time limit for the whole request. A zero or negative parameter selects the default. */
   readonly timeoutMs: number;
-  /** Null when not given. */
+  /** Time limit for a linearizable read, or null if not specified. */
   readonly linearizableTimeoutMs: number | null;
   readonly bounds: ReadBounds;
-  /** (ours) `acknowledge=head`, as a part of a write request; else empty. */
+  /** quorlite extension: the write option for `acknowledge=head`, otherwise an empty object. */
   readonly promise: Pick<WriteRequest, 'acknowledge'>;
-  /** (ours) The name of a database; null when not given. */
+  /** quorlite extension: the database name, or null if not specified. */
   readonly database: string | null;
-  /** (ours) A new name. */
+  /** quorlite extension: the new database name for a rename or fork. */
   readonly to: string;
   readonly backup: BackupContent;
-  /** The statement of a GET; null when not given. */
+  /** The SQL in the `q` parameter, or null if absent. */
   readonly query: string | null;
-  /** Dotted path of a sub-document; empty for all of it. */
+  /** Dotted path that selects part of a status document. Empty selects all of it. */
   readonly key: string;
-  /** (ours) `/db/changes`: the id of the last transaction that the client has, or empty. */
+  /** For `/db/changes`: the id of the last transaction that the client received, or empty. */
   readonly since: string;
-  /** (ours) `/db/changes`: those that it wants; empty: all. */
+  /** For `/db/changes`: the tables to report. Empty means all tables. */
   readonly tables: readonly string[];
-  /** (ours) `/db/changes`: `records` for programs, else events. */
+  /** For `/db/changes`: `records` selects binary records, anything else server-sent events. */
   readonly format: string;
-  /** Which form of the answer; only `/nodes` has several. */
+  /** The response format version. Only `/nodes` uses it. */
   readonly version: string;
 }
 
-/** What a query string came to: parameters, or the text of a 400. */
+/** The result of parsing a query string: the parameters, or the message for a 400 response. */
 export type ParsedParameters =
   | { readonly parameters: Parameters; readonly error?: undefined }
   | { readonly parameters?: undefined; readonly error: string };
@@ -61,10 +61,10 @@ export type ParsedParameters =
 /** rqlite's `defaultTimeout`. */
 export const TIMEOUT_MS = 30_000;
 
-/** One hour: nobody waits for longer, and what is forgotten must end some time. */
+/** Timeouts are capped at one hour, so that abandoned requests eventually end. */
 export const TIMEOUT_MS_MAX = 3_600_000;
 
-/** A client sends few different query strings, except for the statement in `q`. */
+/** Size of the parse cache. Clients use few distinct query strings, apart from those with `q`. */
 const REMEMBERED_MAX = 256;
 const REMEMBERED_LENGTH_MAX = 160;
 
@@ -74,7 +74,7 @@ const INT64_MAX = 2n ** 63n - 1n;
 
 const remembered = new Map<string, ParsedParameters>();
 
-/** Parses what stands behind the `?` of a request's target. */
+/** Parses a query string, given without the leading `?`. */
 export function parseParameters(query: string): ParsedParameters {
   const known = remembered.get(query);
   if (known !== undefined) return known;
@@ -92,7 +92,7 @@ function parseAnew(query: string): ParsedParameters {
   return error === null ? { parameters: complete(values) } : { error };
 }
 
-/** Go's `url.ParseQuery`, the first value of a key winning; gives the first problem's text. */
+/** Parses like Go's `url.ParseQuery`, keeping each key's first value. Returns an error or null. */
 function splitQuery(query: string, values: Map<string, string>): string | null {
   let problem: string | null = null;
   for (const pair of query.split('&')) {
@@ -110,9 +110,9 @@ function splitQuery(query: string, values: Map<string, string>): string | null {
   return problem;
 }
 
-/** Undoes form encoding; null when a `%` is not followed by two hexadecimal digits. */
+/** Decodes form encoding. Returns null if a `%` is not followed by two hexadecimal digits. */
 function unescapeQuery(text: string): string | null {
-  // Raw bytes beyond ASCII reach us as latin1, as node:http gives them; browsers escape them.
+  // node:http decodes unescaped non-ASCII bytes as latin1. Browsers always escape them.
   // oxlint-disable-next-line no-control-regex -- the control characters are ASCII, too
   const ascii = /^[\x00-\x7f]*$/.test(text);
   const escaped = text.includes('%');
@@ -123,7 +123,7 @@ function unescapeQuery(text: string): string | null {
     try {
       return decodeURIComponent(spaced);
     } catch {
-      // The escaped bytes are not UTF-8: Go keeps them, JSON then shows U+FFFD; so do we.
+      // Invalid UTF-8. The code below replaces it with U+FFFD, as rqlite's JSON output does.
     }
   }
   const bytes = spaced.replaceAll(/%([\da-fA-F]{2})/g, (_, digits: string) =>
@@ -132,13 +132,13 @@ function unescapeQuery(text: string): string | null {
   return Buffer.from(bytes, 'latin1').toString('utf8');
 }
 
-/** Go's `url.EscapeError`. */
+/** Returns the same message as Go's `url.EscapeError`. */
 function escapeProblem(pair: string): string {
   const at = pair.search(/%(?![\da-fA-F]{2})/);
   return `invalid URL escape ${JSON.stringify(pair.slice(at, at + 3))}`;
 }
 
-/** The text of the 400 that rqlite answers, in its order of checks; null when all is well. */
+/** Validates parameters in rqlite's order. Returns the message for a 400, or null if valid. */
 function findProblem(values: ReadonlyMap<string, string>): string | null {
   if (values.has('freshness_strict') && !values.has('freshness')) {
     return 'freshness_strict requires freshness';
@@ -164,7 +164,7 @@ function formatOf(values: ReadonlyMap<string, string>): BackupFormat | undefined
   return BACKUP_FORMATS.find((format) => format === values.get('fmt'));
 }
 
-/** Whether Go's `strconv.Atoi` takes `text`. */
+/** Returns whether Go's `strconv.Atoi` would accept `text`. */
 function isInteger(text: string): boolean {
   if (!/^[-+]?\d+$/.test(text)) return false;
   const value = BigInt(text.startsWith('+') ? text.slice(1) : text);
@@ -200,7 +200,7 @@ function complete(values: ReadonlyMap<string, string>): Parameters {
       statementTimeoutMs: timeout('db_timeout'),
       freshnessMs: milliseconds('freshness'),
       isFreshnessStrict: values.has('freshness_strict'),
-      // Ours: what `raft_index` gave for a write.
+      // quorlite extension: clients pass the `raft_index` of an earlier write.
       minIndex: Math.max(0, Number(values.get('min_index') ?? 0)),
       ...(values.has('max_lag') ? { maxLag: Number(values.get('max_lag')) } : {}),
     },
@@ -222,13 +222,13 @@ function complete(values: ReadonlyMap<string, string>): Parameters {
   };
 }
 
-/** A level as requests name it. `auto`: voters answer as `weak`, read replicas as `none`. */
+/** Resolves the level `auto` to `weak` on a voter and to `none` on a read replica. */
 export function levelOf(level: ReadLevel | 'auto', database: Database): ReadLevel {
   if (level !== 'auto') return level;
   return database.status().voter ? 'weak' : 'none';
 }
 
-/** In any letter case; words that are not known mean `weak`. */
+/** Parses a read level, ignoring case. Unknown values mean `weak`. */
 export function parseLevel(text: string): ReadLevel | 'auto' {
   const level = text.toLowerCase();
   switch (level) {

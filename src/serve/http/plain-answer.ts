@@ -5,20 +5,20 @@ import { assert } from '../../base/assert.ts';
 import type { Reader } from '../../base/reader.ts';
 import type { StreamPort } from './answer-port.ts';
 
-/** RFC 9110 5.5, as Node has it: written as latin1, other characters could come out as CR or LF. */
+/** Valid header values (RFC 9110 5.5). Other characters could become CR or LF in latin1. */
 const VALUE = /^[\t\x20-\x7e\x80-\xff]*$/;
 
-/** How an answer to a plain request is written. */
+/** Options for writing a response on the fast path. */
 export interface PlainAnswerOptions {
   readonly socket: Socket;
-  /** What the client is told of how long its connection may rest. */
+  /** The idle timeout announced in the `Keep-Alive` header. */
   readonly keepAliveTimeoutMs: number;
   readonly whenLeft: (left: () => void) => void;
-  /** The answer is with the socket; `keepsAlive`: further requests may follow. */
+  /** Called once the response is written. `keepsAlive` says whether more requests may follow. */
   readonly onEnd: (keepsAlive: boolean) => void;
 }
 
-/** One answer, byte for byte as Node's HTTP server writes it; in one write when it is small. */
+/** Writes the same response bytes as Node's HTTP server, in a single write if they are few. */
 export class PlainAnswer implements StreamPort, Reader {
   shouldKeepAlive = true;
   statusCode = 200;
@@ -37,7 +37,7 @@ export class PlainAnswer implements StreamPort, Reader {
     let head = `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? 'unknown'}\r\n`;
     for (let at = 0; at + 1 < fields.length; at += 2) {
       const value = fields[at + 1] ?? '';
-      // A line break in a value would begin another field, or another answer.
+      // A line break in a value would allow header or response injection.
       assert(VALUE.test(value), () => `A character that no header may have in ${value}`);
       head += `${fields[at]}: ${value}\r\n`;
     }
@@ -58,7 +58,7 @@ export class PlainAnswer implements StreamPort, Reader {
   end(rest: string): void {
     const { socket, onEnd } = this.#options;
     this.writableEnded = true;
-    // Told of the end of the socket, too.
+    // The write callback also runs if the socket closes first.
     if (this.#left === null) socket.write(this.#takeHead() + rest, 'latin1');
     else socket.write(this.#takeHead() + rest, 'latin1', this.#left);
     onEnd(this.shouldKeepAlive);
@@ -89,7 +89,7 @@ export class PlainAnswer implements StreamPort, Reader {
   }
 
   setTimeout(): void {
-    // `PlainConnection` watches the reader of every answer.
+    // Not needed: `PlainConnection` applies the slow-reader timeout to every response.
   }
 
   destroy(): void {
@@ -110,7 +110,7 @@ export class PlainAnswer implements StreamPort, Reader {
 let dateSecond = 0;
 let dateText = '';
 
-/** RFC 9110 5.6.7; made once a second. */
+/** Returns the `Date` header value (RFC 9110 5.6.7), cached for one second. */
 function httpDate(): string {
   const second = Math.floor(Date.now() / 1000);
   if (second !== dateSecond) {

@@ -9,42 +9,41 @@ import type { PlainConnectionsOptions } from './plain-connections.ts';
 import { type PlainHead, parsePlainHead } from './plain-head.ts';
 import { SLOW_READER_MS } from './untaken-answers.ts';
 
-/** What a connection needs, and whom it tells that it is not one of ours any more. */
+/** Options of a connection. `onGone` is called when it closes or is handed to Node's server. */
 export interface PlainConnectionOptions extends PlainConnectionsOptions {
   readonly onGone: () => void;
 }
 
-/** A request whose body is not all here. */
+/** A request whose body has not fully arrived. */
 interface Gathering {
   readonly head: PlainHead;
-  /** Everything read of the request, its head included. */
+  /** The request bytes received so far, including the headers. */
   readonly chunks: Buffer[];
   readonly body: ArrivingBody;
 }
 
-/** How long a connection may rest beyond what its client was told, so that the client ends it. */
+/** Idle time allowed beyond the announced keep-alive timeout, so that the client closes first. */
 const KEEP_ALIVE_GRACE_MS = 1_000;
 
 /**
- * One connection with nothing but plain requests so far.
+ * A connection on the fast path: all of its requests so far were plain (see plain-head.ts).
  *
- * States: resting (neither gathering nor answering), gathering a body, answering (until the client
- * has taken enough of the answer), and gone.
+ * It is idle, gathering a body, answering (until the write buffer has drained), or gone.
  */
 export class PlainConnection {
   readonly #socket: Socket;
   readonly #options: PlainConnectionOptions;
   #gathering: Gathering | null = null;
-  /** The last answer. */
+  /** The most recent response. */
   #last: PlainAnswer | null = null;
-  /** What came while an answer was on its way. */
+  /** Data received while the previous response was still pending. */
   #unread: Buffer[] = [];
   #unreadBytes = 0;
   #gone = false;
-  /** The client has said that it will send nothing more. */
+  /** Whether the client has closed its sending side. */
   #halfClosed = false;
   #isNew = true;
-  /** When it began to rest or to gather. */
+  /** When the connection became idle or started receiving the current request. */
   #sinceMs = performance.now();
 
   constructor(socket: Socket, options: PlainConnectionOptions) {
@@ -60,12 +59,12 @@ export class PlainConnection {
     return this.#last?.writableEnded === false;
   }
 
-  /** The client has sent its last request, and that has begun. */
+  /** Whether the client has stopped sending and no buffered request remains. */
   get #isDone(): boolean {
     return this.#halfClosed && this.#unread.length === 0;
   }
 
-  /** Ends it when it rests for too long, or its request takes too long to arrive. */
+  /** Closes the connection if its idle timeout or request timeout has expired. */
   look(now: number): void {
     if (this.#answering || this.#socket.writableLength > 0) return;
     const { limits } = this.#options;
@@ -79,7 +78,7 @@ export class PlainConnection {
     }
   }
 
-  /** The request takes too long to arrive. */
+  /** Responds with a request timeout and closes the connection. */
   readonly #giveUp = (): void => {
     this.#leave();
     answerLate(this.#socket);
@@ -92,9 +91,9 @@ export class PlainConnection {
   };
 
   /**
-   * Sent before the answer to what came before it has left. Node's server must not see it yet: it
-   * answers some requests by itself, at once (417, 400 without a Host), and would do so before
-   * ours. Who sends much ahead is not read from, and so not seen when it leaves.
+   * Buffers pipelined data until the previous response is sent. Node's server must not see it yet,
+   * because it sends some responses immediately (417, or 400 without Host), out of order. When the
+   * buffer is full, reading pauses, and a disconnect then goes unnoticed.
    */
   #putOff(chunk: Buffer): void {
     this.#unread.push(chunk);
@@ -102,7 +101,7 @@ export class PlainConnection {
     if (this.#unreadBytes > UNCOUNTED_BYTES) this.#socket.pause();
   }
 
-  /** Goes on with what was put off, once the answer before it has left. */
+  /** Processes the buffered data once the previous response has been sent. */
   readonly #goOn = (): void => {
     if (this.#gone || this.#answering || this.#socket.writableNeedDrain) return;
     if (this.#unread.length === 0) return;
@@ -113,7 +112,7 @@ export class PlainConnection {
     this.#begin(unread);
   };
 
-  /** `piece` begins with a request, and may go on with others. */
+  /** Starts the request at the beginning of `piece`. Pipelined requests may follow it. */
   #begin(piece: Buffer): void {
     const { limits, turns, takes } = this.#options;
     const head = parsePlainHead(piece, limits.headerBytesMax);
@@ -152,7 +151,7 @@ export class PlainConnection {
     if (body.bytes === head.bodyBytes) this.#answer(gathering);
   }
 
-  /** The request is whole, and its turn. */
+  /** Passes a fully received request to the handler. */
   #answer(gathering: Gathering): void {
     const { head } = gathering;
     const whole = joined(gathering.chunks);
@@ -198,7 +197,7 @@ export class PlainConnection {
     return this.#last;
   }
 
-  /** Who does not take its answers is given up after a while without progress. */
+  /** Waits for the write buffer to drain, and disconnects a client that stops reading. */
   #waitForReader(): void {
     const socket = this.#socket;
     const giveUp = (): void => {
@@ -213,7 +212,7 @@ export class PlainConnection {
     });
   }
 
-  /** The last answer: what follows on this connection is not read, as nobody could be told. */
+  /** Closes the connection after its final response, discarding any further requests. */
   #finish(): void {
     this.#leave();
     this.#socket.resume();
@@ -223,10 +222,10 @@ export class PlainConnection {
     this.#socket.destroySoon();
   }
 
-  /** Node's server goes on, from the first byte that was not answered. */
+  /** Hands the connection and its unprocessed bytes to Node's HTTP server. */
   #handOver(unread: Buffer): void {
     if (this.#halfClosed) {
-      // It reads no more from a stream that has ended: the client sees that this has no answer.
+      // Node's server cannot read from an ended stream, so close without a response.
       this.#finish();
       return;
     }
@@ -238,7 +237,7 @@ export class PlainConnection {
 
   readonly #onEnd = (): void => {
     this.#halfClosed = true;
-    // Half a request will never be whole.
+    // The partly received request can never be completed.
     if (this.#gathering !== null) this.#socket.destroy();
     else if (!this.#answering && this.#isDone) this.#socket.end();
   };
@@ -250,7 +249,7 @@ export class PlainConnection {
   #leave(): void {
     if (this.#gone) return;
     this.#gone = true;
-    // Errors stay ignored: whoever has the socket now hears of them, too.
+    // Keep the no-op 'error' listener. The socket's next owner still receives errors.
     this.#socket.off('data', this.#onData);
     this.#socket.off('end', this.#onEnd);
     this.#socket.off('close', this.#onClose);
@@ -260,7 +259,7 @@ export class PlainConnection {
   }
 }
 
-/** The connection broke; 'close' follows and tells all there is to do. */
+/** Ignores a socket error. The 'close' event follows and cleans up. */
 function ignore(): void {
-  // Nobody is there to be told.
+  // The connection is broken, so no response can be sent.
 }

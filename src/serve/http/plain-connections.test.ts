@@ -9,7 +9,7 @@ import { Users } from '../../access/users.ts';
 import { type FakeDatabase, replyOf } from './fake-database.suite.ts';
 import { post, setUp } from './server.suite.ts';
 
-/** Lets the database hold its next request. */
+/** Blocks the next database request until `reply` is called. */
 function holdOne(database: FakeDatabase): {
   readonly asked: Promise<void>;
   readonly reply: (body: string) => void;
@@ -30,15 +30,15 @@ function holdOne(database: FakeDatabase): {
   };
 }
 
-/** The beginning of a request that expects something. */
+/** The start of a request, up to the name of its `Expect` header. */
 const EXPECT = 'POST /db/execute HTTP/1.1\r\nHost: a\r\nExpect';
 
-/** What both ways must agree on: everything but the time of day. */
+/** Removes the `Date` header, so that responses of the fast path and of Node can be compared. */
 function comparable(answer: string): string {
   return answer.replace(/\r\nDate: [^\r]*/, '');
 }
 
-/** A field that Node's HTTP server ignores and that keeps a request from being plain. */
+/** A header that has no effect except to move the request from the fast path to Node's server. */
 const NOT_PLAIN = 'TE: trailers\r\n';
 
 const FIELDS = fc.constantFrom(
@@ -52,7 +52,7 @@ const FIELDS = fc.constantFrom(
   'Host: b\r\n',
   'Sec-Fetch-Site: cross-site\r\n',
   'X: \x7f\r\n',
-  // Not more than is sent: the server would wait for the rest.
+  // The length must not exceed the body, or the server would wait for more data.
   'Content-Length: 0\r\n',
   'Expect: 200-ok\r\n',
 );
@@ -72,7 +72,7 @@ const TARGET = fc.constantFrom(
 );
 const BODY = fc.constantFrom('["a"]', '', '{', '[["b", 1, "x\u00e9"]]', '[1]', '"c"', '[]');
 
-test('PlainConnections answers every request as the HTTP server behind it does', async () => {
+test('PlainConnections sends the same responses as the Node.js HTTP server', async () => {
   await using setup = await setUp();
   const { onData } = setup.database;
   setup.database.onData = async (call) => {
@@ -122,7 +122,7 @@ test('PlainConnections answers a request whose body comes in pieces', async () =
   assert.equal(call?.kind === 'execute' && call.request.work.statements[0]?.sql, 'blåbær');
 });
 
-test('PlainConnections hands over what follows a body in the same piece', async () => {
+test('PlainConnections hands over a request that shares a chunk with a body', async () => {
   await using setup = await setUp();
   const client = await setup.connect();
   client.socket.setNoDelay(true);
@@ -136,7 +136,7 @@ test('PlainConnections hands over what follows a body in the same piece', async 
   assert.equal(setup.database.calls.length, 2);
 });
 
-test('PlainConnections runs what is pipelined behind a request after it', async () => {
+test('PlainConnections runs pipelined requests sequentially', async () => {
   await using setup = await setUp();
   const { promise: reply, resolve } = Promise.withResolvers<ReturnType<typeof replyOf>>();
   const { promise: asked, resolve: ask } = Promise.withResolvers<void>();
@@ -168,7 +168,7 @@ const SECOND = {
 };
 
 for (const [what, second] of Object.entries(SECOND)) {
-  test(`PlainConnections answers first what came first when the next request ${what}`, async () => {
+  test(`PlainConnections keeps responses in order when the next request ${what}`, async () => {
     await using setup = await setUp();
     const { asked, reply } = holdOne(setup.database);
     const client = await setup.connect();
@@ -181,7 +181,7 @@ for (const [what, second] of Object.entries(SECOND)) {
   });
 }
 
-test('PlainConnections runs nothing behind the last answer of a connection', async () => {
+test('PlainConnections runs no request after the final response of a connection', async () => {
   await using setup = await setUp();
   const { asked, reply } = holdOne(setup.database);
   const client = await setup.connect();
@@ -199,7 +199,7 @@ test('PlainConnections runs nothing behind the last answer of a connection', asy
   assert.equal(setup.database.calls.length, 1);
 });
 
-test('PlainConnections answers who has closed its half before the answer was there', async () => {
+test('PlainConnections responds if the client half-closes during the request', async () => {
   await using setup = await setUp();
   const { asked, reply } = holdOne(setup.database);
   const client = await setup.connect();
@@ -211,7 +211,7 @@ test('PlainConnections answers who has closed its half before the answer was the
   await client.closed();
 });
 
-test('PlainConnections answers a client that has closed its half of the connection', async () => {
+test('PlainConnections responds on a half-closed connection', async () => {
   await using setup = await setUp();
   const client = await setup.connect();
   client.socket.end(post('["a"]'));
@@ -219,7 +219,7 @@ test('PlainConnections answers a client that has closed its half of the connecti
   await client.closed();
 });
 
-test('PlainConnections does nothing for half a request of a client that leaves', async () => {
+test('PlainConnections discards the partial request of a disconnected client', async () => {
   await using setup = await setUp();
   const client = await setup.connect();
   client.socket.end(post('["a"]').slice(0, -1));
@@ -227,7 +227,7 @@ test('PlainConnections does nothing for half a request of a client that leaves',
   assert.equal(setup.database.calls.length, 0);
 });
 
-test('PlainConnections tells a client of its delay that sends nothing or half a body', async () => {
+test('PlainConnections sends 408 if a request or its body does not arrive', async () => {
   await using setup = await setUp({ headersTimeoutMs: 200, requestTimeoutMs: 200 });
   const silent = await setup.connect();
   const slow = await setup.connect();
@@ -239,7 +239,7 @@ test('PlainConnections tells a client of its delay that sends nothing or half a 
   assert.equal(setup.database.calls.length, 0);
 });
 
-test('PlainConnections ends a connection that has rested for too long', async () => {
+test('PlainConnections closes a connection after the idle timeout', async () => {
   await using setup = await setUp({ keepAliveTimeoutMs: 100 });
   const client = await setup.connect();
   client.write(post('["a"]'));
@@ -259,14 +259,14 @@ test('PlainConnections sends a large answer whole, and another one after it', as
   }
 });
 
-test('PlainConnections asks a client that does not read for no more requests', async () => {
+test('PlainConnections pauses requests while the client is not reading', async () => {
   await using setup = await setUp();
   setup.database.onData = () => Promise.resolve(replyOf('x'.repeat(12_000_000)));
   const client = await setup.connect();
   client.socket.pause();
   for (let times = 0; times < 3; times++) {
     client.write(post('["a"]'));
-    // Each arrives by itself.
+    // A round trip on another connection ensures that each request arrives separately.
     const other = await setup.connect();
     other.write('GET /healthz HTTP/1.1\r\nHost: a\r\n\r\n');
     await other.answer();
@@ -277,7 +277,7 @@ test('PlainConnections asks a client that does not read for no more requests', a
   assert.equal(setup.database.calls.length, 3);
 });
 
-test('PlainConnections lets go of a client that breaks off', async () => {
+test('PlainConnections cleans up after a connection reset', async () => {
   await using setup = await setUp();
   setup.database.onData = () => Promise.resolve(replyOf('x'.repeat(8_000_000)));
   const client = await setup.connect();
@@ -289,7 +289,7 @@ test('PlainConnections lets go of a client that breaks off', async () => {
   assert.match(await other.answer(), /^HTTP\/1.1 200/);
 });
 
-test('a long body is not waited for when its client has no rights', async () => {
+test('an unauthorized request is rejected before its large body is read', async () => {
   const users = new Users([parseUser({ username: 'ann', perms: ['execute'], password: 'a' })]);
   await using setup = await setUp({}, { users });
   const client = await setup.connect();

@@ -1,7 +1,7 @@
 /**
- * Answers plain requests (`plain-head.ts`) straight from their sockets, one after the other. At the
- * first byte of anything else the connection is handed to Node's HTTP server for good, together
- * with what was read and not answered: so nothing that is not understood is ever answered here.
+ * The fast path: serves plain requests (`plain-head.ts`) directly from their sockets, in order. Any
+ * other request permanently hands the connection and its unprocessed bytes to Node's HTTP server,
+ * so this code never responds to a request that it does not fully understand.
  */
 
 import type { Socket } from 'node:net';
@@ -13,19 +13,19 @@ import { PlainConnection } from './plain-connection.ts';
 import type { PlainHead } from './plain-head.ts';
 import type { Turns } from './turns.ts';
 
-/** What plain connections need of the server they are part of. */
+/** The server components that the fast path uses. */
 export interface PlainConnectionsOptions {
   readonly limits: HttpLimits;
   readonly turns: Turns;
   readonly room: BodyRoom;
-  /** Whether a request that begins so is answered here. */
+  /** Returns whether the fast path should handle the request with this head. */
   readonly takes: (head: PlainHead) => boolean;
   readonly handle: (exchange: Exchange) => void;
-  /** Lets Node's HTTP server take the connection over; it has read nothing of it. */
+  /** Hands the connection to Node's HTTP server, which has not read from it yet. */
   readonly takeOver: (socket: Socket) => void;
 }
 
-/** How often connections are looked at that rest or wait for the rest of a body. */
+/** How often connections are checked for idle and request timeouts. */
 const LOOK_MS = 1_000;
 
 /** All connections that Node's HTTP server has not taken over. */
@@ -52,7 +52,7 @@ export class PlainConnections {
     }, LOOK_MS).unref();
   }
 
-  /** Stops looking; connections end by themselves. */
+  /** Stops the timeout checks. Does not close any connection. */
   close(): void {
     if (this.#timer !== null) clearInterval(this.#timer);
     this.#timer = null;

@@ -9,7 +9,7 @@ function parse(text: string): ReturnType<typeof parsePlainHead> {
   return parsePlainHead(Buffer.from(text, 'latin1'), BYTES_MAX);
 }
 
-test('parsePlainHead() takes the ordinary requests of clients', () => {
+test('parsePlainHead() parses ordinary requests', () => {
   const head = 'POST /db/execute?timings HTTP/1.1\r\nHost: a:4001\r\nContent-Length: 5\r\n\r\n';
   assert.deepEqual(parse(`${head}["x"]`), {
     method: 'POST',
@@ -23,7 +23,7 @@ test('parsePlainHead() takes the ordinary requests of clients', () => {
     headBytes: head.length,
     bodyBytes: 5,
   });
-  // Twice, because fields are remembered by their text.
+  // Parse twice, to exercise the header cache.
   for (let times = 0; times < 2; times++) {
     const other = parse(
       'POST /db/request HTTP/1.1\r\nhost: a\r\nconnection: Keep-Alive\r\nACCEPT: */*\r\n' +
@@ -44,7 +44,7 @@ test('parsePlainHead() takes the ordinary requests of clients', () => {
   });
 });
 
-test('parsePlainHead() leaves everything else to the HTTP server', () => {
+test('parsePlainHead() returns null for unusual or malformed requests', () => {
   const LENGTH = 'Content-Length: 5\r\n';
   const POST = 'POST /db/execute HTTP/1.1\r\nHost: a\r\n';
   const others = {
@@ -89,7 +89,7 @@ test('parsePlainHead() leaves everything else to the HTTP server', () => {
   for (const [what, text] of Object.entries(others)) assert.equal(parse(text), null, what);
 });
 
-test('parsePlainHead() strips only spaces and tabs, however many', () => {
+test('parsePlainHead() trims only spaces and tabs, in linear time', () => {
   const blanks = ' \t'.repeat(30_000);
   const startedMs = performance.now();
   const text = `GET / HTTP/1.1\r\nHost:${blanks}\xa0a\xa0${blanks}\r\nX:${blanks}\x01\r\n\r\n`;
@@ -97,6 +97,6 @@ test('parsePlainHead() strips only spaces and tabs, however many', () => {
   const valid = text.replace('\x01', '');
   const head = parsePlainHead(Buffer.from(valid, 'latin1'), valid.length);
   assert.equal(head?.sender.host, '\xa0a\xa0');
-  // It took 13 seconds.
+  // Regression check: this once took 13 seconds.
   assert(performance.now() - startedMs < 1000);
 });

@@ -1,12 +1,12 @@
 /**
- * The head of a *plain* request: one that is written in the ordinary way, so that it can be
- * answered without Node's HTTP server, which costs more than everything else of a small request
- * (hotpath C: 113k/s against 76k/s). Whatever is not plain is left to that server, from its first
- * byte: this parser never refuses and never guesses, it only says that a request is not plain.
+ * Parses the head of a *plain* request: one simple enough to serve without Node's HTTP server,
+ * which dominates the cost of a small request (113k/s without it, 76k/s with it). This parser never
+ * rejects a request. It only reports that a request is not plain, and Node's server then parses it
+ * from the first byte.
  *
- * Plain is RFC 9112 at its strictest: HTTP/1.1, lines that end in CRLF, field names that are
- * tokens, one Host, a Content-Length of digits with a body or none without, and no field that
- * changes how the message or the connection is to be read.
+ * A plain request follows RFC 9112 strictly: HTTP/1.1, CRLF line endings, header names that are
+ * tokens, one Host, a numeric Content-Length exactly when there is a body, and no header that
+ * changes message framing or connection handling.
  */
 
 import type { TraceFields } from '../../trace/tracer.ts';
@@ -18,12 +18,12 @@ export interface PlainHead {
   readonly method: 'GET' | 'POST';
   readonly target: Target;
   readonly sender: Sender;
-  /** Empty when there is none. */
+  /** The `Content-Type` header, or empty if absent. */
   readonly contentType: string;
-  /** Likewise. */
+  /** The `X-Quorlite-Level` header, or empty if absent. */
   readonly level: string;
   readonly namespace: string;
-  /** Null when there is none. */
+  /** The `Idempotency-Key` header, or null if absent. */
   readonly key: string | null;
   readonly trace: TraceFields | null;
   /** Bytes of the head, the empty line included. */
@@ -31,7 +31,7 @@ export interface PlainHead {
   readonly bodyBytes: number;
 }
 
-/** What the fields of a head say, as far as it matters here. */
+/** The header values that the server uses. */
 interface Fields {
   readonly sender: Sender;
   readonly contentType: string;
@@ -39,19 +39,19 @@ interface Fields {
   readonly namespace: string;
   readonly key: string | null;
   readonly trace: TraceFields | null;
-  /** Null when it is not given. */
+  /** Null if there is no `Content-Length` header. */
   readonly contentLength: number | null;
 }
 
 const END = Buffer.from('\r\n\r\n');
 
-/** The request line, without its end. */
+/** Matches the request line, without its CRLF. */
 const LINE = /^(GET|POST) (\/[!-~]*) HTTP\/1\.1$/;
 
-/** RFC 9110 5.6.2 token, and 5.5 field value with the blanks around it. */
+/** Matches a header line: a name (RFC 9110 5.6.2) and an untrimmed value (5.5). */
 const FIELD = /^([!#$%&'*+\-.^_`|~0-9A-Za-z]+):([\t\x20-\x7e\x80-\xff]*)$/;
 
-/** Fields that change how a message is framed or what becomes of the connection. */
+/** Headers that change message framing or connection handling. */
 const NOT_PLAIN = new Set([
   'transfer-encoding',
   'expect',
@@ -62,13 +62,13 @@ const NOT_PLAIN = new Set([
   'http2-settings',
 ]);
 
-/** Clients send few different sets of fields: what they say is remembered, by their text. */
+/** Size of the cache of parsed header blocks. Clients usually repeat the same headers. */
 const REMEMBERED_MAX = 256;
 const REMEMBERED_LENGTH_MAX = 512;
 
 const remembered = new Map<string, Fields>();
 
-/** The head at the beginning of `bytes`; null when it is not complete or not plain. */
+/** Parses the head at the start of `bytes`. Returns null if it is incomplete or not plain. */
 export function parsePlainHead(bytes: Buffer, headBytesMax: number): PlainHead | null {
   const end = bytes.indexOf(END);
   if (end < 0 || end + END.length > headBytesMax) return null;
@@ -81,7 +81,7 @@ export function parsePlainHead(bytes: Buffer, headBytesMax: number): PlainHead |
   const method = line[1] === 'GET' ? 'GET' : 'POST';
   const target = parseTarget(line[2] ?? '/');
   const { contentLength, ...said } = fields;
-  // Without a length there is no body; with a body, GET is unusual enough.
+  // Leave a POST without Content-Length, or a GET with one, to Node's server.
   const hasBody = contentLength !== null;
   if (hasBody !== (method === 'POST')) return null;
   const bodyBytes = contentLength ?? 0;
@@ -92,7 +92,7 @@ function fieldsOf(text: string): Fields | null {
   const known = remembered.get(text);
   if (known !== undefined) return known;
   const fields = parseFields(text);
-  // Keys and traces are others with each request.
+  // Do not cache headers with an idempotency key or trace id, which differ for each request.
   if (fields?.key === null && fields.trace === null && text.length <= REMEMBERED_LENGTH_MAX) {
     if (remembered.size >= REMEMBERED_MAX) remembered.clear();
     remembered.set(text, fields);
@@ -171,7 +171,7 @@ function parseFields(text: string): Fields | null {
   return { sender, contentType: contentType ?? '', level, key, namespace, trace, contentLength };
 }
 
-/** Without the spaces and tabs around it; `trim` takes other characters away, too. */
+/** Trims spaces and tabs only. `trim` would also remove other whitespace. */
 function withoutBlanks(value: string): string {
   let start = 0;
   let end = value.length;

@@ -48,7 +48,7 @@ export function profileRoutes(answers: Answers): Readonly<Record<string, Route>>
   return {
     '/debug/pprof*': { permissions: ['status'], methods: { GET: index } },
     '/debug/pprof/profile': { permissions: ['status'], methods: { GET: profile } },
-    // All data and passwords are in it: only for those who can get every right.
+    // The heap contains data and passwords, so require `users`, which can grant any permission.
     '/debug/pprof/heap': { permissions: ['users'], methods: { GET: heap } },
   };
 }

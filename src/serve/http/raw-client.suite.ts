@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type Socket, connect } from 'node:net';
 
-/** A bare socket that speaks what a test writes, and reads whole answers. */
+/** A test client that sends raw bytes and reads complete HTTP responses. */
 export class RawClient implements AsyncDisposable {
   readonly socket: Socket;
   #received = Buffer.alloc(0);
@@ -33,7 +33,7 @@ export class RawClient implements AsyncDisposable {
     this.socket.write(text);
   }
 
-  /** The next answer, head and body; what there is when the connection closes before its end. */
+  /** Returns the next response with headers and body, or a partial one if the connection closes. */
   async answer(options: { readonly head?: boolean } = {}): Promise<string> {
     for (;;) {
       const end = this.#endOfAnswer(options.head === true);
@@ -46,7 +46,7 @@ export class RawClient implements AsyncDisposable {
     }
   }
 
-  /** Resolves when what is there of the next answer begins with `text`. */
+  /** Resolves once the unread data starts with `text`. */
   async received(text: string): Promise<void> {
     while (!this.#received.toString('latin1').startsWith(text)) await this.#more();
   }

@@ -8,11 +8,11 @@ import { type Admitted, bodyOf } from './exchange.ts';
 import type { Parameters } from './parameters.ts';
 import { parseStatements, plainStatement } from './statements.ts';
 
-/** What a request with statements may do. */
+/** The endpoint of a SQL request: `/db/execute`, `/db/query` or `/db/request`. */
 export type DataKind = 'execute' | 'query' | 'request';
 
 /**
- * The statements of a request: `q` of a GET, a plain body as one text, else JSON.
+ * Reads the statements from the `q` parameter of a GET, or from a plain text or JSON body.
  *
  * @throws {QuorliteError} `invalid-request`, `too-large`, `overloaded`
  */
@@ -25,12 +25,12 @@ export async function readStatements(
   const text = (await bodyOf(exchange)).toString('utf8');
   const isPlain = kind !== 'request' && contentType.startsWith('text/plain');
   if (isPlain) return plainStatement(text);
-  // No statements are a mark in the queue, for which a client can wait.
+  // A client can queue an empty list to wait for all earlier queued writes.
   const isMark = kind === 'execute' && parameters.queue && parameters.wait;
   return isMark && text.trim() === '[]' ? [] : parseStatements(text);
 }
 
-/** A write as the database takes it. */
+/** Builds the database's write request. */
 export function toWrite(
   statements: readonly Statement[],
   { parameters, key, access, name }: Pick<Admitted, 'parameters' | 'key' | 'access' | 'name'>,
@@ -42,7 +42,7 @@ export function toWrite(
   return key === null ? request : { ...request, key: requestKey(key, work) };
 }
 
-/** A read as the database takes it; `level` is the one asked for, `auto` decided. */
+/** Builds the database's read request. The caller has already resolved the level `auto`. */
 export function toRead(
   statements: readonly Statement[],
   { parameters, access, name }: Pick<Admitted, 'parameters' | 'access' | 'name'>,

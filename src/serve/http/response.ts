@@ -8,53 +8,53 @@ import { indentJson } from './indent.ts';
 import { SLOW_READER_MS, UntakenAnswers } from './untaken-answers.ts';
 
 /**
- * The version of rqlite whose API this is. Clients show it and compare it to learn which features
- * a server has, so it has to be rqlite's; our own is in `/status` as `build.quorlite_version`.
+ * The rqlite version whose API this server implements. Clients use it to detect features.
+ * quorlite's own version is `build.quorlite_version` in `/status`.
  */
 export const API_VERSION = 'v10.2.7';
 
 /**
- * Bodies up to this size leave as one latin1 string together with the head, in one write; latin1
- * takes bytes through unchanged. Above, copying costs more than a second write.
+ * Bodies up to this size are joined with the headers as a latin1 string and sent in one write. For
+ * larger bodies, copying costs more than a second write.
  */
 const ONE_WRITE_BYTES_MAX = 16_384;
 
-/** Larger answers are never indented: that takes long, and makes them several times as large. */
+/** Larger responses are never indented, because that is slow and multiplies their size. */
 const PRETTY_BYTES_MAX = 1_048_576;
 
-/** What a head says besides its status. */
+/** The values of the response headers. */
 export interface HeadFields {
   readonly contentType: string | null;
   readonly contentLength: number;
   readonly servedBy?: string;
   readonly location?: string;
   readonly error?: ErrorCode;
-  /** The entry of the log that the answer includes; 0: not known. */
+  /** The log index that the response reflects, or 0 if unknown. */
   readonly index?: number;
   readonly noSniff?: boolean;
   readonly retryAfterSeconds?: number;
 }
 
-/** What every answer of this server says. */
+/** Settings that apply to all responses. */
 export interface AnswerOptions {
-  /** `Access-Control-Allow-Origin`; null sends none. */
+  /** The `Access-Control-Allow-Origin` header, or null to omit it. */
   readonly allowOrigin: string | null;
-  /** Whether clients have to say who they are. */
+  /** Returns whether clients must authenticate. */
   readonly asksUsers: () => boolean;
-  /** Of large answers that their clients have not taken. */
+  /** Maximum total size of large responses that clients have not read yet. */
   readonly untakenBytesMax: number;
   readonly measures: RequestMeasures;
 }
 
-/** Parts of an answer about statements. */
+/** The parts of a response to a SQL request. */
 export interface ResultsAnswer {
   /** The elements of the results array, comma-joined, without brackets. */
   readonly body: Uint8Array;
   readonly error: string | null;
   readonly code?: ErrorCode;
-  /** Null: not asked for. */
+  /** The elapsed time, or null if the client did not request timings. */
   readonly timeSeconds: number | null;
-  /** 0: not asked for, or none. */
+  /** The log index, or 0 if it was not requested or there is none. */
   readonly raftIndex: number;
   readonly servedBy: string;
   readonly pretty: boolean;
@@ -63,10 +63,10 @@ export interface ResultsAnswer {
 const JSON_TYPE = 'application/json; charset=utf-8';
 const TEXT_TYPE = 'text/plain; charset=utf-8';
 
-/** Writes answers: bytes with a length, in as few writes as their size allows. */
+/** Writes HTTP responses, using as few socket writes as possible. */
 export class Answers {
   readonly #open: readonly string[];
-  /** With the fields for clients that log in. */
+  /** The common headers when authentication is enabled. */
   readonly #closed: readonly string[];
   readonly #asksUsers: () => boolean;
   readonly #untaken: UntakenAnswers;
@@ -89,29 +89,29 @@ export class Answers {
     this.#measures = options.measures;
   }
 
-  /** From now on every answer is the last of its connection. */
+  /** Makes every later response close its connection. */
   closeAfterAnswers(): void {
     this.#closing = true;
   }
 
-  /** Whether connections are to end with their answers. */
+  /** Whether connections are closed after their next response. */
   get closing(): boolean {
     return this.#closing;
   }
 
-  /** Of large answers that their clients have not taken. */
+  /** Total size of large responses that clients have not read yet. */
   get untakenBytes(): number {
     return this.#untaken.bytes;
   }
 
-  /** Whether an answer of this size can be kept until its client has taken it. */
+  /** Returns whether a response of this size can be buffered. May disconnect slow clients. */
   hasRoom(bytes: number): boolean {
     return bytes <= ONE_WRITE_BYTES_MAX || this.#untaken.makeRoom(bytes);
   }
 
   /**
-   * Counts an answer that does not leave through here, until what this gives is called; `end` has
-   * to end its connection.
+   * Accounts for a response that is sent elsewhere, such as over a WebSocket, until the returned
+   * function is called. `end` must close that connection.
    */
   count(bytes: number, end: () => void): () => void {
     let left = (): void => undefined;
@@ -125,7 +125,7 @@ export class Answers {
     };
   }
 
-  /** rqlite's answer about statements, in its order of keys. */
+  /** Sends statement results in rqlite's format and key order. */
   results(response: AnswerPort, answer: ResultsAnswer): void {
     const { body, servedBy, code } = answer;
     const head = '{"results":[';
@@ -148,7 +148,7 @@ export class Answers {
     }
   }
 
-  /** Any body; texts among its `pieces` are ASCII. */
+  /** Sends a body made of chunks. String chunks must be ASCII. */
   pieces(
     response: AnswerPort,
     status: number,
@@ -159,7 +159,7 @@ export class Answers {
     this.#write(response, status, { ...fields, contentLength }, pieces);
   }
 
-  /** A body of any length; gives up a client that takes nothing of it for long. */
+  /** Streams a body of unknown length. Disconnects a client that stops reading. */
   stream(
     response: StreamPort,
     fields: Omit<HeadFields, 'contentLength'>,
@@ -170,18 +170,18 @@ export class Answers {
     return response.stream(pieces);
   }
 
-  /** A JSON document. */
+  /** Sends a JSON document. */
   json(response: AnswerPort, document: unknown, pretty: boolean): void {
     this.jsonText(response, escapedJson(document), pretty);
   }
 
-  /** A JSON document that is a compact ASCII text already. */
+  /** Sends JSON that is already serialized as compact ASCII text. */
   jsonText(response: AnswerPort, compact: string, pretty: boolean): void {
     const text = pretty ? indentJson(compact) : compact;
     this.#oneWrite(response, 200, { contentType: JSON_TYPE, contentLength: text.length }, text);
   }
 
-  /** A text error, as Go's `http.Error` writes it. */
+  /** Sends a plain text error in the format of Go's `http.Error`. */
   error(
     response: AnswerPort,
     refused: { readonly status: number; readonly text: string; readonly code?: ErrorCode },
@@ -194,12 +194,12 @@ export class Answers {
     });
   }
 
-  /** A text that is no error, as it is. */
+  /** Sends plain text unchanged. */
   text(response: AnswerPort, status: number, text: string): void {
     this.#text(response, status, text, {});
   }
 
-  /** A status with nothing to add. */
+  /** Sends a response without a body. */
   empty(response: AnswerPort, status: number, servedBy?: string): void {
     const fields: HeadFields = {
       contentType: null,
@@ -209,7 +209,7 @@ export class Answers {
     this.#oneWrite(response, status, fields, '');
   }
 
-  /** 301: the same request belongs to `location`. */
+  /** Sends a 301 redirect to `location`. */
   redirect(response: AnswerPort, location: string): void {
     this.#oneWrite(response, 301, { contentType: null, contentLength: 0, location }, '');
   }
@@ -255,7 +255,7 @@ export class Answers {
     response.end(text, 'latin1');
   }
 
-  /** Without a length, the end of the body tells it. */
+  /** Writes the status line and headers. Streamed responses omit `contentLength`. */
   #head(
     response: AnswerPort,
     status: number,
@@ -284,8 +284,8 @@ export class Answers {
 }
 
 /**
- * JSON as Go's encoder writes it into a page-safe form: `<`, `>`, `&` and the two line separators
- * escaped; and everything beyond ASCII too, so that the text has as many bytes as characters.
+ * Serializes JSON with `<`, `>` and `&` escaped, like Go's HTML-safe encoder. Non-ASCII characters
+ * are escaped too, so the string length equals the byte length.
  */
 export function escapedJson(document: unknown): string {
   return JSON.stringify(document).replaceAll(

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { errorsIn } from './results.ts';
 
-test('errorsIn() finds errors beside results, and beside statements that were skipped', () => {
+test('errorsIn() finds errors among successful and skipped statements', () => {
   const errors = (text: string): readonly (string | null)[] => errorsIn(Buffer.from(text));
   assert.deepEqual(errors('{"rows_affected":1},{}'), []);
   assert.deepEqual(errors('{},{"error":"no such table: t"},null'), [

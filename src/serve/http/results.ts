@@ -5,14 +5,14 @@ export interface WriteResult {
   readonly error?: string;
 }
 
-/** The error of each; null where there is none. */
+/** Returns each statement's error or null. The list may be empty if no statement failed. */
 export function errorsIn(body: Uint8Array): readonly (string | null)[] {
-  // Most replies have none, and are not parsed.
+  // Most replies contain no error, so skip parsing them.
   if (!Buffer.from(body.buffer, body.byteOffset, body.length).includes('"error":')) return [];
   return resultsIn(body).map((result) => result?.error ?? null);
 }
 
-/** That of a statement whose condition did not hold is null. */
+/** Parses the results of a write. The result of a skipped statement is null. */
 export function resultsIn(body: Uint8Array): readonly (WriteResult | null)[] {
   return JSON.parse(`[${new TextDecoder().decode(body)}]`) as readonly (WriteResult | null)[];
 }

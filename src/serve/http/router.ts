@@ -20,9 +20,9 @@ import {
 import { parseParameters } from './parameters.ts';
 import type { Answers } from './response.ts';
 
-/** What a router is made of. */
+/** Dependencies of the router. */
 export interface RouterOptions {
-  /** By path; a `*` at the end stands for anything, as in rqlite. The longest path wins. */
+  /** Routes by path. A trailing `*` matches any suffix, as in rqlite. The longest match wins. */
   readonly routes: Readonly<Record<string, Route>>;
   readonly databases: Databases;
   readonly gate: Gate;
@@ -31,7 +31,7 @@ export interface RouterOptions {
   readonly measures: RequestMeasures;
 }
 
-/** Takes every request through the gate to its handler, and answers for handlers that throw. */
+/** Authorizes each request, calls its handler, and turns thrown errors into responses. */
 export class Router {
   readonly #options: RouterOptions;
   readonly #exact = new Map<string, Route>();
@@ -50,12 +50,12 @@ export class Router {
     this.#prefixes = prefixes.sort(([left], [right]) => right.length - left.length);
   }
 
-  /** What there is at `path`; undefined: nothing. */
+  /** Returns the route for `path`, or undefined if none matches. */
   find(path: string): Route | undefined {
     return this.#exact.get(path) ?? this.#prefixes.find(([prefix]) => path.startsWith(prefix))?.[1];
   }
 
-  /** Answers one request. */
+  /** Handles one request. */
   handle(exchange: Exchange): void {
     const { gate } = this.#options;
     const since = performance.now();
@@ -96,13 +96,13 @@ export class Router {
       answers.empty(response, 200);
       return;
     }
-    // In rqlite's order: the query string, then the path, then the user, then the method.
+    // Validate in rqlite's order: query string, path, user, method.
     const { parameters, error } = parseParameters(target.query);
     if (parameters === undefined) {
       answers.error(response, { status: 400, text: error });
       return;
     }
-    // An empty name that is given is a mistake.
+    // An explicit but empty `db=` is an error; it does not select the default database.
     const name = parameters.database ?? (namespace || null);
     if (route !== undefined) checkPermissions(access, route.permissions, name ?? MAIN);
     const handler = route?.methods[method === 'HEAD' ? 'GET' : method];
@@ -111,7 +111,7 @@ export class Router {
       return;
     }
     const admitted = { ...exchange, target, parameters, access, since };
-    // What everybody may ask is not about a database.
+    // Public routes ignore the database name.
     if (name === null || route.permissions.length === 0)
       this.#run(route, handler, { ...admitted, database: databases.main, name: MAIN });
     else void this.#runOn(route, handler, { ...admitted, name });
@@ -162,9 +162,7 @@ export class Router {
   }
 }
 
-/**
- * A database may stand before the path, as `/dev/NAME`: libSQL's clients can be told no other way.
- */
+/** Extracts the database name from a `/dev/NAME` path prefix, which libSQL's clients need. */
 export function namespaceOf({ target, namespace }: Pick<Exchange, 'target' | 'namespace'>): {
   readonly target: Target;
   readonly namespace: string;
@@ -175,7 +173,7 @@ export function namespaceOf({ target, namespace }: Pick<Exchange, 'target' | 'na
   return { target: { path: rest || '/', query }, namespace: decodePath(name) };
 }
 
-/** As it is when it cannot be decoded: there is nothing at such a path. */
+/** Percent-decodes a path. A malformed path is returned unchanged. */
 function decodePath(path: string): string {
   if (!path.includes('%')) return path;
   try {

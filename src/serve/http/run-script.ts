@@ -6,22 +6,22 @@ import { readTyped } from '../../result/typed-reader.ts';
 import { StatementSplitter } from '../../sql/splitter.ts';
 import type { WriteResult } from './results.ts';
 
-/** rqlite's has the numbers of an earlier change for statements that change nothing. */
+/** Not rqlite's format, which repeats earlier row counts for statements that change nothing. */
 const FORMAT = formatToNumber({ ...PLAIN_FORMAT, protocol: 'typed' });
 
-/** Statements that are executed together: others of the same script are read meanwhile. */
+/** Limits for one batch. A script is read and executed batch by batch. */
 const STATEMENTS_MAX = 2000;
 const CHARACTERS_MAX = 1_048_576;
 
-/** A script is one transaction: what dumps say about that, and about foreign keys, is left out. */
+/** Statements to skip: `runScript` controls the transaction and foreign key checks itself. */
 const LEFT_OUT = /^(?:BEGIN|COMMIT|END|PRAGMA\s+foreign_keys)\b/i;
 
-/** Dumps have rows before those that they refer to. */
+/** Foreign key checks are deferred, because a dump may insert child rows before their parents. */
 const BEGIN = ['BEGIN IMMEDIATE', 'PRAGMA defer_foreign_keys = ON'];
 
 /**
- * Executes a script of any length, such as a dump, as one transaction. It ends at the first error,
- * and then nothing of it has happened. Gives that error, or the result of the last change.
+ * Executes a script of any length, such as a dump, in one transaction. The first error rolls
+ * everything back. Returns that error, or the result of the last statement that changed rows.
  */
 export async function runScript(
   database: Database,
@@ -69,14 +69,14 @@ class Run {
   }
 
   add(sql: string): void {
-    // Each is executed only if the one before was.
+    // Each statement runs only if the previous one succeeded.
     const step = this.#statements.length - 1;
     const condition = step < 0 ? {} : { condition: { kind: 'ok', step } as const };
     this.#statements.push({ sql, positional: [], named: [], ...condition });
     this.#characters += sql.length;
   }
 
-  /** Executes what was added; gives its error, or the result of the last change so far. */
+  /** Executes the buffered statements. Returns the first error, or the latest change's result. */
   async flush(): Promise<WriteResult> {
     const transaction = this.#transaction;
     const reply = await this.#database.execute({
@@ -100,7 +100,7 @@ class Run {
     return this.#lastChange;
   }
 
-  /** Ends the transaction if it is still open. */
+  /** Rolls back the transaction if it is still open. */
   abandon(): void {
     if (this.#transaction !== null) this.#database.abandon(this.#transaction);
   }

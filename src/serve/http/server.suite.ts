@@ -7,12 +7,12 @@ import { DEFAULT_HTTP_LIMITS, type HttpLimits } from './limits.ts';
 import { RawClient } from './raw-client.suite.ts';
 import { DEFAULT_WRITE_QUEUE } from './write-queue.ts';
 
-/** A server over a database that answers by heart. */
+/** A test server backed by a `FakeDatabase`. */
 export interface Setup extends AsyncDisposable {
   readonly database: FakeDatabase;
   readonly server: HttpServer;
   connect(): Promise<RawClient>;
-  /** The server has read what was written to it before. */
+  /** Resolves once the server has read everything sent to it so far. */
   arrived(): Promise<void>;
 }
 
@@ -26,7 +26,7 @@ const NO_USERS: UserDirectory = {
   removeToken: none,
 };
 
-/** Options of a server that nothing is special about. */
+/** Default server options for tests. */
 export const PLAIN_OPTIONS: Omit<HttpServerOptions, 'databases'> = {
   logger: silentLogger,
   version: '0.1.0',
@@ -41,7 +41,7 @@ export const PLAIN_OPTIONS: Omit<HttpServerOptions, 'databases'> = {
   limits: DEFAULT_HTTP_LIMITS,
 };
 
-/** Starts one; disposing it closes its clients, too. */
+/** Starts a test server. Disposing it also closes its clients. */
 export async function setUp(
   limits: Partial<HttpLimits> = {},
   options: Partial<HttpServerOptions> = {},
@@ -78,13 +78,13 @@ export async function setUp(
   };
 }
 
-/** A request with a body; `fields` are whole lines. */
+/** Builds a raw POST request. `fields` holds extra header lines, each ending in CRLF. */
 export function post(body: string, fields = '', target = '/db/execute'): string {
   const length = `Content-Length: ${Buffer.byteLength(body)}`;
   return `POST ${target} HTTP/1.1\r\nHost: a\r\n${length}\r\n${fields}\r\n${body}`;
 }
 
-/** Asks for a path on a connection of its own. */
+/** Sends a GET request with `fetch` and returns the status and body. */
 export async function get(setup: Setup, path: string): Promise<{ status: number; text: string }> {
   const response = await fetch(`http://${setup.server.address}${path}`);
   return { status: response.status, text: await response.text() };

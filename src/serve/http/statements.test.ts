@@ -12,7 +12,7 @@ function values(parameters: string): readonly Value[] {
   return parseStatements(`[["x",${parameters}]]`)[0]?.positional ?? [];
 }
 
-/** Code and text of what a body is refused with. */
+/** Returns the code and message of the error that parsing `body` throws. */
 function refusal(body: string): string {
   try {
     parseStatements(body);
@@ -23,7 +23,7 @@ function refusal(body: string): string {
   return 'none';
 }
 
-/** What a number means by its text alone: the rule, without any fast path. */
+/** Reference implementation: converts a number's source text to its SQLite value. */
 function meaning(source: string): Value {
   if (!/^-?\d+$/.test(source)) return Number(source);
   const integer = BigInt(source);
@@ -55,7 +55,7 @@ test('parseStatements() keeps int64 exact and everything else REAL', () => {
   fc.assert(
     fc.property(fc.array(number, { minLength: 1, maxLength: 4 }), (sources) => {
       assert.deepEqual(values(sources.join(' , ')), sources.map(meaning), sources.join());
-      // The same as named parameters.
+      // Named parameters must produce the same values.
       const members = sources.map((source, at) => `"p${at}":${source}`).join(',');
       const [statement] = parseStatements(`[["x",{${members}}]]`);
       assert.deepEqual(
@@ -78,7 +78,7 @@ test('parseStatements() is not misled by numbers inside texts', () => {
   assert.deepEqual(values(String.raw`"1.0,","\"[2e5]",3`), ['1.0,', '"[2e5]', 3n]);
 });
 
-test('parseStatements() answers a megabyte of nested arrays without overflowing', () => {
+test('parseStatements() rejects deeply nested arrays without a stack overflow', () => {
   const depth = 350_000;
   const nested = '['.repeat(depth) + ']'.repeat(depth);
   assert.equal(refusal(nested), 'invalid-request: invalid request');
@@ -87,7 +87,7 @@ test('parseStatements() answers a megabyte of nested arrays without overflowing'
   assert.equal(refusal(`[["a",1.0,${nested}]]`), unsupported);
 });
 
-test('parseStatements() takes no number for a text, nor what is none in JSON', () => {
+test('parseStatements() rejects numbers used as SQL and invalid JSON numbers', () => {
   assert.equal(refusal('["a",1.0]'), 'invalid-request: invalid request');
   assert.equal(refusal('["a",[1.0]]'), 'invalid-request: invalid request');
   for (const parameter of [
@@ -101,7 +101,7 @@ test('parseStatements() takes no number for a text, nor what is none in JSON', (
   }
 });
 
-test('parseStatements() takes any member name', () => {
+test('parseStatements() accepts any parameter name', () => {
   const [statement] = parseStatements('[["x",{"__proto__":1,"1":2,"":3}]]');
   assert.deepEqual(statement?.named.toSorted(), [
     ['', 3n],
@@ -110,14 +110,14 @@ test('parseStatements() takes any member name', () => {
   ]);
 });
 
-test('parseStatements() refuses more than its limits', () => {
+test('parseStatements() enforces its limits', () => {
   const body = `[${'"",'.repeat(STATEMENTS_MAX)}""]`;
   assert.equal(refusal(body), 'too-large: more than 100000 statements in one request');
   const digits = '7'.repeat(1001);
   assert.equal(refusal(`[["x",${digits}]]`), 'too-large: a number has more than 1000 digits');
 });
 
-test('parseStatements() refuses what takes long to parse, and says why', () => {
+test('parseStatements() rejects JSON that is slow to parse, and names the limit', () => {
   const many = (item: string, count: number): string => `${`${item},`.repeat(count)}${item}`;
   const names = Array.from({ length: 100_001 }, (_, at) => `"${at}":1`).join();
   const bodies = {
@@ -135,7 +135,7 @@ test('parseStatements() refuses what takes long to parse, and says why', () => {
     refusal(`[["a",${values}]]`),
     'too-large: more than 2000000 parameters in one request',
   );
-  // The same as a blob, and arrays inside a text.
+  // Bytes of a blob and brackets inside a string do not count toward the limits.
   const text = JSON.stringify(many('["a"]', 400_000));
   assert.equal(refusal(`[["a",[${values}],${text}]]`), 'none');
 });
@@ -148,7 +148,7 @@ test('parseStatements() takes as long for numbers with a fraction as for others'
     return performance.now() - startedMs;
   };
   const usualMs = timed(`[["x",[${many}1],1]]`, 'none');
-  // Each of these took 4 to 15 seconds, and the usual one less than half a second.
+  // Regression check: each of these once took 4 to 15 s, against under 0.5 s for the baseline.
   assert(timed(`[["x",[${many}1],1.0]]`, 'none') < 5 * usualMs + 500);
   assert(timed(`[["x",${'7'.repeat(16_000_000)}]]`, 'too-large') < 5 * usualMs + 500);
 });

@@ -4,7 +4,7 @@ import { STATEMENTS_MAX } from '../../command/limits.ts';
 import { checkJson } from './json-text.ts';
 import { markNumbers, sourceOf } from './number-marks.ts';
 
-/** Parameters of all statements of a request. */
+/** Maximum total number of parameters in one request. */
 const VALUES_MAX = 2_000_000;
 
 const INT64_MIN = -(2n ** 63n);
@@ -14,10 +14,9 @@ const NO_VALUES: readonly Value[] = [];
 const NO_NAMES: readonly (readonly [name: string, value: Value])[] = [];
 
 /**
- * Whether a text may hold a number that is written with a fraction or an exponent and still comes
- * out of `JSON.parse` as an integer: those are REAL for SQLite, `2` is INTEGER, and the parsed
- * value no longer tells. That is `2.0`, `1e3`, and fractions so near to an integer, or behind so
- * many digits, that they round to it. A hit inside a string only costs time.
+ * Matches numbers that must bind as REAL but that `JSON.parse` may turn into integers: `2.0`,
+ * `1e3`, and fractions that round to an integer. A false match inside a string is harmless; it only
+ * selects the slower parser.
  */
 const MAYBE_REAL = new RegExp(
   [
@@ -26,12 +25,12 @@ const MAYBE_REAL = new RegExp(
   ].join('|'),
 );
 
-/** Thrown inside when the text of a number matters: parse again, with those numbers marked. */
+/** Thrown internally to parse the body again with `markNumbers`, which preserves number text. */
 const NEEDS_SOURCE = new Error('The source text of a number is needed');
 
 /**
- * The statements of a JSON body: an array of texts and of `[sql, parameter, …]`, as rqlite takes
- * it. Integers become bigints, exact over all of int64; other numbers stay REAL.
+ * Parses rqlite's JSON request body: an array of SQL strings or `[sql, parameter, …]` arrays.
+ * Integers become bigints, exact over the int64 range. Other numbers are REAL.
  *
  * @throws {QuorliteError} `invalid-request`, `too-large`
  */
@@ -47,7 +46,7 @@ export function parseStatements(body: string): readonly Statement[] {
   return toStatements(parseJson(markNumbers(body)));
 }
 
-/** A whole body as one SQL text, which may hold several statements. */
+/** Wraps SQL text, which may contain several statements, without parameters. */
 export function plainStatement(sql: string): readonly Statement[] {
   return [{ sql, positional: NO_VALUES, named: NO_NAMES }];
 }
@@ -88,7 +87,7 @@ function toStatement(element: unknown): Statement {
     if (typeof item === 'object' && item !== null && !Array.isArray(item)) {
       named ??= [];
       for (const [name, value] of Object.entries(item)) {
-        // `{1.5:2}` became JSON only by its mark.
+        // Marking turned a numeric key, as in the invalid `{1.5:2}`, into a valid string key.
         if (sourceOf(name) !== null) throw refusal('invalid JSON body');
         named.push([name, toValue(value)]);
       }
@@ -114,23 +113,23 @@ function toValue(item: unknown): Value {
   }
 }
 
-/** A number without a mark: it was written as an integer, or its value tells that it was not. */
+/** Converts an unmarked number: a safe integer becomes INTEGER, and a fraction stays REAL. */
 function toNumber(value: number): Value {
   if (Number.isSafeInteger(value)) return BigInt(value);
-  // An integer beyond 2^53 lost digits; so may a fraction have that rounded to one.
+  // Beyond 2^53, parsing may have lost digits or a fraction, so the source text is needed.
   if (Number.isInteger(value) || !Number.isFinite(value)) throw NEEDS_SOURCE;
   return value;
 }
 
-/** A text, `x'0102'` as a blob, or the number behind a mark. */
+/** Converts a string: a marked number, a blob literal such as `x'0102'`, or ordinary text. */
 function toText(text: string): Value {
   const source = sourceOf(text);
   return source === null ? (toHexBlob(text) ?? text) : toExactNumber(source);
 }
 
-/** int64 if it fits, else float64. */
+/** Parses a number as int64 if it is an integer that fits, otherwise as float64. */
 function toExactNumber(source: string): Value {
-  // Refuses what JSON does not take for a number: `1.`, `01.5`.
+  // Rejects invalid JSON numbers such as `1.` and `01.5`.
   const value = parseJson(source) as number;
   if (/^-?\d+$/.test(source)) {
     const integer = BigInt(source);
@@ -140,10 +139,10 @@ function toExactNumber(source: string): Value {
   return value;
 }
 
-/** SQLite's blob literal `x'0102'` inside a text, white space around it allowed. */
+/** Parses a blob literal such as `x'0102'`, ignoring surrounding whitespace, or returns null. */
 function toHexBlob(text: string): Uint8Array | null {
   const first = text.charCodeAt(0);
-  // Nearly every text ends here: it begins neither with x or X nor with white space.
+  // Fast path: most strings do not start with x, X or whitespace.
   if (first !== 0x78 && first !== 0x58 && first > 0x20 && first < 0x80) return null;
   const literal = text.trim();
   if (!/^[xX]'(?:[\da-fA-F]{2})*'$/.test(literal)) return null;
@@ -161,12 +160,12 @@ function toBlob(items: readonly unknown[]): Uint8Array {
 function toByte(item: unknown): number {
   if (typeof item !== 'number') throw unsupported(item);
   if (Number.isInteger(item) && item >= 0 && item <= 255) return item;
-  // The error names the number as it was written.
+  // The error message must quote the number exactly as the client wrote it.
   if (!Number.isSafeInteger(item)) throw NEEDS_SOURCE;
   throw refusal(`unsupported type ${item}`);
 }
 
-/** Names the type as Go does, because rqlite does. */
+/** Creates the "unsupported type" error with Go's type names, to match rqlite. */
 function unsupported(item: unknown): QuorliteError {
   let type: string;
   if (item === null) type = '<nil>';

@@ -8,7 +8,7 @@ import { API_VERSION } from './response.ts';
 
 type Document = Readonly<Record<string, unknown>>;
 
-/** What `/status` is made of. */
+/** The inputs of the `/status` document. */
 export interface StatusSources {
   readonly database: DatabaseStatus;
   readonly nodes: readonly NodeView[];
@@ -17,20 +17,20 @@ export interface StatusSources {
   readonly version: string;
   /** Where the HTTP server listens. */
   readonly address: string;
-  /** Sections of parts of the node that the server does not know, by their keys. */
+  /** Returns additional top-level sections, supplied by other components of the node. */
   readonly sections: () => Document;
-  /** Null: it does not use TLS. */
+  /** Null if the server does not use TLS. */
   readonly tls: Pick<TlsAcceptor, 'files' | 'verifiesClients'> | null;
-  /** Whether clients have to say who they are. */
+  /** Whether clients must authenticate. */
   readonly asksUsers: boolean;
   readonly startedAt: Date;
   readonly connections: number;
   readonly inFlight: number;
-  /** Of writes whose clients do not wait. */
+  /** The status of the write queues. */
   readonly queues: Document;
 }
 
-/** The document of `/status`, with rqlite's keys for what there is here. */
+/** Builds the `/status` document, using rqlite's keys where they apply. */
 export function statusDocument(sources: StatusSources): Document {
   const { database, version, address, startedAt, connections, inFlight } = sources;
   const { functionNames: functions } = database.sqlite;
@@ -70,7 +70,7 @@ export function statusDocument(sources: StatusSources): Document {
     },
     store: storeDocument(sources),
     ...sources.sections(),
-    // rqlite names its extensions here, which are functions too.
+    // rqlite lists its loaded extensions here. The equivalent is user-defined functions.
     ...(functions.length === 0 ? {} : { extensions: { names: functions } }),
     quorlite: {
       version,
@@ -119,7 +119,7 @@ function storeDocument({ database, nodes, ready }: StatusSources): Document {
     })),
     ready,
     dir: database.directory,
-    // There is one at most: the database file as the log begins after it.
+    // There is at most one snapshot: the database file at the point where the log starts.
     snapshot_store: {
       snapshots: database.snapshotIndex === 0 ? [] : [String(database.snapshotIndex)],
     },
@@ -154,21 +154,21 @@ function raftDocument(database: DatabaseStatus): Document {
   };
 }
 
-/** hashicorp/raft calls a learner a follower without a vote. */
+/** Returns hashicorp/raft's name for the role. It reports learners as followers. */
 function stateOf({ role }: DatabaseStatus): string {
   const name = role === 'learner' ? 'follower' : role;
   return name.charAt(0).toUpperCase() + name.slice(1);
 }
 
-/** How long ago a leader was heard, in the words of hashicorp/raft. */
+/** Formats the time since the last leader contact as hashicorp/raft does. */
 function lastContact({ role, leaderContactAgeMs: ageMs }: DatabaseStatus): string {
   if (role === 'leader') return '0';
   return Number.isFinite(ageMs) ? formatDuration(ageMs) : 'never';
 }
 
 /**
- * What stands at a dotted path, as rqlite's `key` parameter finds it: `{}` when a name is missing;
- * where the path goes on below something that is no object, that something.
+ * Returns the value at a dotted path, like rqlite's `key` parameter. A missing key yields `{}`. If
+ * the path reaches a non-object value early, that value is returned.
  */
 export function subDocument(document: unknown, path: string): unknown {
   if (path === '') return document;
@@ -181,7 +181,7 @@ export function subDocument(document: unknown, path: string): unknown {
   return found;
 }
 
-/** `83 MB`; thousands, as Go's humanize counts. */
+/** Formats a size such as `83 MB` in powers of 1000, like Go's humanize package. */
 export function friendlyBytes(bytes: number): string {
   const units = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'];
   const power = bytes < 1000 ? 0 : Math.min(Math.floor(Math.log10(bytes) / 3), units.length - 1);

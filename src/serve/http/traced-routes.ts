@@ -5,7 +5,7 @@ import type { Handler, Route } from './exchange.ts';
 
 type Routes = Readonly<Record<string, Route>>;
 
-/** `routes` with a span for each request, when the application has OpenTelemetry. */
+/** Wraps `routes` to record a span for each request, if the application uses OpenTelemetry. */
 export function tracedRoutes(routes: Routes): Routes {
   const tracer = loadTracer();
   if (tracer === null) return routes;
@@ -36,7 +36,7 @@ function tracedHandler(handler: Handler, path: string, tracer: Tracer): Handler 
     try {
       await span.run(() => handler(exchange));
     } catch (error) {
-      // The answer is about to be given.
+      // Record the status that the router is about to send for this error.
       end(error instanceof QuorliteError ? refuse(error).status : 500);
       throw error;
     }

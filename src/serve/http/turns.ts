@@ -4,52 +4,52 @@ import type { Socket } from 'node:net';
 import { assert } from '../../base/assert.ts';
 import { sendAhead } from './half-closed.ts';
 
-/** A request and what answers it. */
+/** A queued request and the function that handles it. */
 interface Turn {
   readonly request: IncomingMessage;
   readonly run: () => void;
 }
 
-/** A request that is being answered, or whose body is on its way. */
+/** A request that is being received or handled. */
 interface Underway {
-  /** All of it has arrived. */
+  /** Whether the whole request has been received. */
   readonly complete: boolean;
 }
 
-/** One that does not come from Node's server: what breaks there was sent behind it. */
+/** Placeholder for a fully received fast-path or WebSocket request. */
 const ELSEWHERE: Underway = { complete: true };
 
-/** The same while its body is on its way. */
+/** Placeholder for a fast-path request whose body is still arriving. */
 const ARRIVING: Underway = { complete: false };
 
-/** One connection's place in its sequence of requests. */
+/** The request queue of one connection. */
 interface Connection {
-  /** Being answered; null between requests. */
+  /** The request being handled, or null if the connection is idle. */
   current: Underway | null;
-  /** The client sent what is no HTTP: end the connection after what it asked before. */
+  /** The client sent malformed HTTP. The connection closes after the earlier requests finish. */
   broken: boolean;
-  /** Requests that came while one was being answered. */
+  /** Pipelined requests that wait for the current one to finish. */
   readonly waiting: Turn[];
-  /** Whom to tell when the client leaves before the current request is answered. */
+  /** Called if the client disconnects before the current request finishes. */
   left: (() => void) | null;
 }
 
 /**
- * Lets every connection's requests run one after the other, like Go's server: a client that
- * pipelines an INSERT and a SELECT must find its row, and RFC 9112 9.3.2 allows running ahead
- * only to safe methods. (Node by itself keeps only the answers in order.)
+ * Runs the requests of each connection sequentially, like Go's server. A pipelined SELECT must see
+ * the preceding INSERT, and RFC 9112 9.3.2 allows parallel processing only for safe methods. Node
+ * itself orders only the responses.
  */
 export class Turns {
-  /** In the order of their last answers, or of their beginning. */
+  /** Open connections, ordered from least to most recently used. */
   readonly #connections = new Map<Socket, Connection>();
   readonly #waitingMax: number;
 
-  /** `waitingMax`: pipelined requests that one connection may have waiting. */
+  /** `waitingMax` is the maximum number of queued requests per connection. */
   constructor(waitingMax: number) {
     this.#waitingMax = waitingMax;
   }
 
-  /** Begins to follow a connection. */
+  /** Starts tracking a connection. */
   open(socket: Socket): void {
     const connection: Connection = {
       current: null,
@@ -59,7 +59,7 @@ export class Turns {
     };
     this.#connections.set(socket, connection);
     socket.once('close', () => {
-      // Nothing of what waits was done, and nobody is there to be told.
+      // The client is gone: drop its queued requests, none of which has started.
       connection.waiting.length = 0;
       this.#connections.delete(socket);
       connection.left?.();
@@ -69,27 +69,27 @@ export class Turns {
     });
   }
 
-  /** What arrives on `socket` goes on, decrypted, on `secure`. */
+  /** Tracks the TLS socket `secure` instead of its underlying `socket`. */
   secure(socket: Socket, secure: Socket): void {
     this.#connections.delete(socket);
     this.open(secure);
   }
 
-  /** Calls `left` when the client leaves before the end of the turn. */
+  /** Calls `left` if the client disconnects before the current request finishes. */
   whenLeft(socket: Socket, left: () => void): void {
     const connection = this.#connections.get(socket);
     if (connection === undefined) left();
     else connection.left = left;
   }
 
-  /** Open connections. */
+  /** The number of open connections. */
   get connections(): number {
     return this.#connections.size;
   }
 
   /**
-   * Closes connections without a request, new ones that never sent any included, which
-   * `Server.closeIdleConnections` leaves open. Answers still on their way arrive.
+   * Closes idle connections after flushing their responses. Unlike `Server.closeIdleConnections`,
+   * this includes connections that have never sent a request.
    */
   closeIdle(): void {
     for (const [socket, { current }] of this.#connections) {
@@ -98,8 +98,8 @@ export class Turns {
   }
 
   /**
-   * Ends the connection that has rested for longest, or else one whose request is not complete;
-   * false: each has a request or an answer under way.
+   * Closes the connection that has been idle longest, or else one that is still sending its
+   * request. Returns false if there is no such connection.
    */
   closeLongestIdle(): boolean {
     let socket: Socket | undefined;
@@ -111,18 +111,18 @@ export class Turns {
       if (current?.complete === false) socket ??= other;
     }
     if (socket === undefined) return false;
-    // Counted no longer, although `close` comes later.
+    // Free the slot now, because the `close` event fires later.
     this.#connections.delete(socket);
     socket.destroy();
     return true;
   }
 
-  /** Ends every connection, whatever is under way on it. */
+  /** Closes every connection, even those with requests in progress. */
   closeAll(): void {
     for (const socket of this.#connections.keys()) socket.destroy();
   }
 
-  /** A request begins to arrive; nothing may be under way on its connection. */
+  /** Records that a request has started to arrive. The connection must be idle. */
   begin(socket: Socket): void {
     const connection = this.#connections.get(socket);
     if (connection === undefined) return;
@@ -130,13 +130,13 @@ export class Turns {
     connection.current = ARRIVING;
   }
 
-  /** All of it is here. */
+  /** Records that the current request has been fully received. */
   complete(socket: Socket): void {
     const connection = this.#connections.get(socket);
     if (connection !== undefined) connection.current = ELSEWHERE;
   }
 
-  /** Calls `run` when its turn comes; false when too many wait already. */
+  /** Calls `run` after the connection's earlier requests. Returns false if the queue is full. */
   enter(request: IncomingMessage, run: () => void): boolean {
     const connection = this.#connections.get(request.socket);
     if (connection === undefined) {
@@ -151,7 +151,7 @@ export class Turns {
     return true;
   }
 
-  /** Ends the turn of what was running; the next one begins. */
+  /** Marks the current request as finished and starts the next one. */
   leave(socket: Socket): void {
     const connection = this.#connections.get(socket);
     if (connection === undefined) return;
@@ -159,10 +159,10 @@ export class Turns {
     connection.left = null;
     this.#connections.delete(socket);
     this.#connections.set(socket, connection);
-    // Nobody could be told what came of it.
+    // No more responses can be sent, so drop the queued requests.
     if (socket.writableEnded) connection.waiting.length = 0;
     const next = connection.waiting.shift();
-    // Behind a broken connection the rest of a body never comes.
+    // After a parse error, an incomplete request will never receive the rest of its body.
     if (next !== undefined && (!connection.broken || next.request.complete)) {
       connection.current = next.request;
       next.run();
@@ -172,8 +172,8 @@ export class Turns {
   }
 
   /**
-   * Ends the connection when everything that arrived whole is answered. False when there is no such
-   * request: then what is wrong is what the client waits for now.
+   * Closes the connection after responding to all fully received requests. Returns false if there
+   * are none; the caller can then report the parse error immediately.
    */
   breakAfterAnswers(socket: Socket): boolean {
     const connection = this.#connections.get(socket);

@@ -6,7 +6,7 @@ import { SLOW_READER_MS, UntakenAnswers } from './untaken-answers.ts';
 
 const MEBIBYTE = 1024 * 1024;
 
-/** A clock for `performance.now` that a test moves. */
+/** Mocks `performance.now` and returns a function that advances it. */
 function clock(t: TestContext): (ms: number) => void {
   let now = 0;
   t.mock.method(performance, 'now', () => now);
@@ -15,7 +15,7 @@ function clock(t: TestContext): (ms: number) => void {
   };
 }
 
-test('UntakenAnswers counts an answer until it has left', () => {
+test('UntakenAnswers counts a response until it has been sent', () => {
   const untaken = new UntakenAnswers(3 * MEBIBYTE);
   const [first, second, gone] = [new RecordedAnswer(), new RecordedAnswer(), new RecordedAnswer()];
   gone.closed = true;
@@ -26,7 +26,7 @@ test('UntakenAnswers counts an answer until it has left', () => {
   assert.equal(untaken.bytes, MEBIBYTE);
 });
 
-test('UntakenAnswers takes the room of clients that are too slow, and of no others', (t) => {
+test('UntakenAnswers evicts only clients that are too slow', (t) => {
   const pass = clock(t);
   const untaken = new UntakenAnswers(10 * MEBIBYTE);
   const slow = new RecordedAnswer();
@@ -43,7 +43,7 @@ test('UntakenAnswers takes the room of clients that are too slow, and of no othe
   assert.equal(untaken.bytes, 4 * MEBIBYTE);
 });
 
-test('UntakenAnswers ends the oldest answers for one that cannot be refused', () => {
+test('UntakenAnswers drops the oldest responses when a new one does not fit', () => {
   const untaken = new UntakenAnswers(3 * MEBIBYTE);
   const clients = Array.from({ length: 5 }, () => new RecordedAnswer());
   for (const client of clients) untaken.add(client, MEBIBYTE);
@@ -54,6 +54,6 @@ test('UntakenAnswers ends the oldest answers for one that cannot be refused', ()
   assert.equal(untaken.bytes, 3 * MEBIBYTE);
 });
 
-test('UntakenAnswers has room for one answer of any size', () => {
+test('UntakenAnswers accepts a single response of any size', () => {
   assert.equal(new UntakenAnswers(MEBIBYTE).makeRoom(50 * MEBIBYTE), true);
 });

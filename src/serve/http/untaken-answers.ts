@@ -1,23 +1,23 @@
 import type { AnswerPort } from './answer-port.ts';
 import { CLIENT_RATE_MIN } from './limits.ts';
 
-/** A client that takes nothing of a large answer for this long is given up. */
+/** A client that reads nothing of a large response for this long is disconnected. */
 export const SLOW_READER_MS = 60_000;
 
-/** Whoever is slow to begin. */
+/** Extra time for a client to start reading. */
 const GRACE_MS = 1_000;
 
-/** What is known of who is to take an answer. */
+/** The response members needed to track and disconnect a slow client. */
 type Taker = Pick<AnswerPort, 'closed' | 'destroy' | 'once' | 'setTimeout'>;
 
 interface Untaken {
   readonly response: Taker;
   readonly bytes: number;
-  /** When a client of the lowest rate would have all of it. */
+  /** The time by which a client at the minimum rate would have read the whole response. */
   readonly dueMs: number;
 }
 
-/** Large answers that their clients have not taken yet; they stay in memory for so long. */
+/** Limits the memory used by large responses that clients have not read yet. */
 export class UntakenAnswers {
   readonly #bytesMax: number;
   readonly #answers = new Set<Untaken>();
@@ -32,8 +32,8 @@ export class UntakenAnswers {
   }
 
   /**
-   * Whether there is room for another answer. If not, the clients that are slowest lose theirs; it
-   * is false when all others read as they should.
+   * Frees memory for a response by disconnecting clients that read too slowly. Returns false if the
+   * response still does not fit.
    */
   makeRoom(bytes: number): boolean {
     const now = performance.now();
@@ -45,11 +45,11 @@ export class UntakenAnswers {
   }
 
   /**
-   * Counts an answer until it has left, or its client is given up. What it tells has happened, so
-   * it is never refused: when there is no room, the clients that had most time lose theirs.
+   * Tracks a response until it is sent or its connection closes. The request has already run, so
+   * its response is never rejected: if memory is short, the oldest responses are dropped instead.
    */
   add(response: Taker, bytes: number): void {
-    // The client is gone already, and `close` will not come any more.
+    // The client has already disconnected, so no `close` event would release the memory.
     if (response.closed) return;
     for (const oldest of this.#answers) {
       if (this.#hasRoom(bytes)) break;

@@ -4,13 +4,13 @@ import { parseObject } from './body-json.ts';
 import { type Admitted, bodyOf, type Handler, type Route } from './exchange.ts';
 import type { Answers } from './response.ts';
 
-/** A user with rights on a thousand tables needs no more. */
+/** Maximum body size. It is enough for a user with rights on a thousand tables. */
 const USER_BYTES_MAX = 65_536;
 
 const POSSIBLE =
   'there are PUT, POST and DELETE /users/NAME, and POST and DELETE /users/NAME/tokens/TOKEN';
 
-/** `/users` (ours): who may use the cluster. */
+/** `/users` (quorlite extension): manages users and their tokens. */
 export function userRoutes(
   users: UserDirectory,
   answers: Answers,
@@ -52,8 +52,8 @@ export function userRoutes(
 }
 
 /**
- * The names in the path; that of a token is empty when it is missing, which it has to be unless
- * `mayHaveToken`.
+ * Extracts the user name and the token name (empty if absent) from the path. A token name is
+ * allowed only if `mayHaveToken` is true.
  *
  * @throws {QuorliteError} `invalid-request`
  */

@@ -16,7 +16,7 @@ function bodyOf(answer: string): string {
   return answer.slice(answer.indexOf('\r\n\r\n') + 4);
 }
 
-test('queued writes are answered at once, and written together and once', async () => {
+test('queued writes are acknowledged immediately and written once, in a batch', async () => {
   const writeQueue = { ...DEFAULT_WRITE_QUEUE, batchSize: 3, timeoutMs: 60_000 };
   await using setup = await setUp({}, { writeQueue });
   const requests: WriteRequest[] = [];
@@ -51,7 +51,7 @@ test('queued writes are answered at once, and written together and once', async 
   assert.partialDeepStrictEqual(status['_default'], { errors: 1, waiting: 0 });
 });
 
-test('the status of queues tells nothing of tables', async () => {
+test('the queue status does not reveal table names', async () => {
   const tables = { city: ['execute'] };
   const everybody = { username: '*', perms: ['status'], databases: { main: { tables } } };
   const lines: string[] = [];
@@ -68,7 +68,7 @@ test('the status of queues tells nothing of tables', async () => {
   assert.match(lines.join('\n'), /^warn Queued statements failed .*no such table: secret/m);
 });
 
-test('a queue refuses what is malformed, and says that it is full', async () => {
+test('the write queue rejects malformed requests and reports when it is full', async () => {
   const writeQueue = { ...DEFAULT_WRITE_QUEUE, capacity: 1, timeoutMs: 60_000 };
   await using setup = await setUp({}, { writeQueue });
   setup.database.onData = () => Promise.resolve(replyOf(OK));
@@ -83,7 +83,7 @@ test('a queue refuses what is malformed, and says that it is full', async () => 
   assert.match(await ask('["b"]', '&timeout=1ms'), /^HTTP\/1.1 503 [^]*queue for writes is full/);
 });
 
-test('what waits in a queue is written when the server stops', async () => {
+test('queued writes are flushed when the server stops', async () => {
   const writeQueue = { ...DEFAULT_WRITE_QUEUE, timeoutMs: 60_000 };
   const written: unknown[] = [];
   {

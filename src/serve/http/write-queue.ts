@@ -11,18 +11,18 @@ import { formatToNumber, PLAIN_FORMAT } from '../../result/format.ts';
 import { requestKey } from '../idempotency.ts';
 import { errorsIn, resultsIn } from './results.ts';
 
-/** How writes are gathered; the names and defaults are rqlite's. */
+/** Batching options for queued writes, with rqlite's names and defaults. */
 export interface WriteQueueOptions {
-  /** Requests that may wait. */
+  /** Maximum number of queued requests. */
   readonly capacity: number;
-  /** So many are written together, or as many as came within `timeoutMs`. */
+  /** Maximum requests per batch. A smaller batch is written after `timeoutMs`. */
   readonly batchSize: number;
   readonly timeoutMs: number;
-  /** All or nothing of those that are written together. */
+  /** Whether each batch runs as one transaction. */
   readonly transaction: boolean;
 }
 
-/** rqlite's. */
+/** The same defaults as rqlite's. */
 export const DEFAULT_WRITE_QUEUE: WriteQueueOptions = {
   capacity: 1024,
   batchSize: 128,
@@ -30,12 +30,12 @@ export const DEFAULT_WRITE_QUEUE: WriteQueueOptions = {
   transaction: false,
 };
 
-/** What a queue did, for people. */
+/** Queue statistics for `/status`. */
 export interface WriteQueueStatus {
   readonly waiting: number;
-  /** That of the last request that was written. */
+  /** The sequence number of the last request that was written. */
   readonly sequenceNumber: bigint;
-  /** Statements that failed, or were given up, since the start. */
+  /** The number of statements that failed or were dropped since the queue was created. */
   readonly errors: number;
 }
 
@@ -45,10 +45,10 @@ const FORMAT = formatToNumber(PLAIN_FORMAT);
 const ATTEMPT_MS = 30_000;
 const RETRY_MS = 1000;
 
-/** Of all requests that wait in one queue. */
+/** Maximum total size of the requests in one queue. */
 const BYTES_MAX = 67_108_864;
 
-/** Another attempt would end as this one did. */
+/** Errors that a retry cannot fix. */
 const FINAL: ReadonlySet<ErrorCode> = new Set([
   'invalid-request',
   'too-large',
@@ -57,7 +57,7 @@ const FINAL: ReadonlySet<ErrorCode> = new Set([
   'forgotten',
 ]);
 
-/** What one request leaves open would take those after it along, which are written with it. */
+/** Matches SQL that may leave a transaction open, which would affect the rest of the batch. */
 const BEGINS = /\b(?:begin|savepoint)\b/i;
 const ROLLBACK: Statement = {
   sql: 'ROLLBACK',
@@ -71,13 +71,13 @@ interface Queued {
   readonly sequenceNumber: bigint;
   readonly statements: readonly Statement[];
   readonly bytes: number;
-  /** Called with its first error, or null. */
+  /** Called after the write, with the request's first error or null. */
   readonly written: (error: string | null) => void;
 }
 
 /**
- * Writes whose clients do not wait, in the order in which they came. What was taken is written
- * exactly once, unless the process dies before: there is nothing of it on any disk until then.
+ * A FIFO queue of asynchronous writes. Each accepted request is written exactly once. The queue is
+ * held only in memory, so pending writes are lost if the process dies.
  */
 export class WriteQueue {
   readonly database: Database;
@@ -110,10 +110,10 @@ export class WriteQueue {
   }
 
   /**
-   * Takes statements; none are a mark that is reached when all before them are written. `written`
-   * resolves then, with the first error of these statements.
+   * Queues statements. `written` resolves after they have run, with their first error or null. An
+   * empty list can be used to wait for all earlier writes.
    *
-   * @throws {QuorliteError} `too-large`; `overloaded` when there is no room for `timeoutMs`
+   * @throws {QuorliteError} `too-large`; `overloaded` if the queue stays full for `timeoutMs`
    */
   async add(
     statements: readonly Statement[],
@@ -132,7 +132,7 @@ export class WriteQueue {
     return { sequenceNumber, written: promise };
   }
 
-  /** Writes what waits, for at most `graceMs`. */
+  /** Flushes the queue. No new attempt starts after `graceMs`. */
   async close(graceMs: number): Promise<void> {
     this.#write();
     const grace = setTimeout(() => (this.#isClosing = true), graceMs);
@@ -180,7 +180,7 @@ export class WriteQueue {
     }
   }
 
-  /** The oldest that can be written together. */
+  /** Returns the oldest requests that fit into one batch. */
   #nextBatch(): readonly Queued[] {
     let [count, bytes, statements] = [0, 0, 0];
     for (const queued of this.#queue.slice(0, this.#options.batchSize)) {
@@ -192,9 +192,9 @@ export class WriteQueue {
     return this.#queue.slice(0, count);
   }
 
-  /** The errors by statement; null: it is given up because the node stops. */
+  /** Executes a batch with retries. Returns errors by statement, or null if the node stops. */
   async #execute(work: Work): Promise<readonly (string | null)[] | null> {
-    // With its key it is written once, however often that is tried.
+    // The idempotency key ensures that retries do not write the batch twice.
     const key = requestKey(randomUUID(), work);
     while (!this.#isClosing) {
       try {
@@ -215,7 +215,7 @@ export class WriteQueue {
 
   #done(batch: readonly Queued[], errors: readonly (string | null)[]): void {
     const failures = errors.filter((error) => error !== null);
-    // Their clients may have left, and not everybody who sees the status may know the tables.
+    // Log the reason: the clients may be gone, and `/status` must not reveal table names.
     if (failures.length > 0)
       this.#logger.warn?.('Queued statements failed', {
         count: failures.length,

@@ -6,14 +6,14 @@ import { WriteQueue, type WriteQueueOptions } from './write-queue.ts';
 /** rqlite's name for the only queue that it has. */
 const MAIN = '_default';
 
-/** What the queues of a database did. */
+/** The combined statistics of a database's queues. */
 interface QueueDocument {
   readonly sequence_number: number;
   readonly waiting: number;
   readonly errors: number;
 }
 
-/** The queue of each database; clients with rights on some tables have one of their own. */
+/** Holds one write queue for each combination of database and table rights. */
 export class WriteQueues {
   readonly #options: WriteQueueOptions;
   readonly #logger: Logger;
@@ -29,7 +29,7 @@ export class WriteQueues {
     const place = name === 'main' ? MAIN : name;
     const key = rights === undefined ? place : `${place} ${JSON.stringify(rights)}`;
     const known = this.#queues.get(key);
-    // Another database may have the name by now.
+    // The name may now refer to a different database, which needs a new queue.
     if (known?.database === database) return known;
     const options = this.#options;
     const queue = new WriteQueue({ database, options, rights, logger: this.#logger });
@@ -37,7 +37,7 @@ export class WriteQueues {
     return queue;
   }
 
-  /** For `/status`, in rqlite's words and ours. */
+  /** The queue section of `/status`: rqlite's fields plus quorlite's own. */
   get status(): Readonly<Record<string, unknown>> {
     const { capacity, batchSize, timeoutMs } = this.#options;
     const common = { max_size: capacity, batch_size: batchSize, timeout: `${timeoutMs}ms` };
@@ -46,7 +46,7 @@ export class WriteQueues {
       const [name = ''] = key.split(' ', 1);
       const others = databases.get(name) ?? { sequence_number: 0, waiting: 0, errors: 0 };
       databases.set(name, {
-        // A number in rqlite, which JavaScript cannot hold exactly.
+        // rqlite reports a JSON number here. The conversion loses precision.
         sequence_number: Math.max(others.sequence_number, Number(status.sequenceNumber)),
         waiting: others.waiting + status.waiting,
         errors: others.errors + status.errors,
@@ -56,7 +56,7 @@ export class WriteQueues {
     return { [MAIN]: common, ...Object.fromEntries(entries) };
   }
 
-  /** Writes what waits, for at most `graceMs`. */
+  /** Flushes all queues. No new attempt starts after `graceMs`. */
   async close(graceMs: number): Promise<void> {
     await Promise.all([...this.#queues.values()].map((queue) => queue.close(graceMs)));
   }

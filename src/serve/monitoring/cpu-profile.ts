@@ -1,7 +1,7 @@
 import { Session } from 'node:inspector/promises';
 import { setTimeout } from 'node:timers/promises';
 
-/** What this process does for `ms`, or until `signal` ends it, as a `.cpuprofile`. */
+/** Profiles this process for `ms` or until `signal` aborts, and returns `.cpuprofile` JSON. */
 export async function takeCpuProfile(ms: number, signal: AbortSignal): Promise<string> {
   const session = new Session();
   session.connect();

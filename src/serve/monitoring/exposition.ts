@@ -6,10 +6,10 @@ export type Labels = Readonly<Record<string, string>>;
 /** One series, and its value. */
 export type Sample<Value = number> = readonly [labels: Labels, value: Value];
 
-/** What the text is: https://prometheus.io/docs/instrumenting/exposition_formats */
+/** The Prometheus text format: https://prometheus.io/docs/instrumenting/exposition_formats */
 export const CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
-/** Metrics in the text format of Prometheus. Those without samples are described all the same. */
+/** Builds Prometheus text output. Metrics without samples still get HELP and TYPE lines. */
 export class Exposition {
   #text = '';
 
@@ -21,12 +21,12 @@ export class Exposition {
     this.#write('gauge', { name, help }, samples);
   }
 
-  /** Something that only grows, from 0 at the start of the process; `name` ends with `_total`. */
+  /** Writes a counter, which starts at 0 and only increases. `name` must end in `_total`. */
   counter(name: string, help: string, samples: number | readonly Sample[]): void {
     this.#write('counter', { name, help }, samples);
   }
 
-  /** `name` ends with `_seconds`. Series in which nothing was counted are left out. */
+  /** Writes a histogram, omitting empty series. `name` must end in `_seconds`. */
   histogram(name: string, help: string, samples: readonly Sample<Histogram>[]): void {
     this.#describe('histogram', { name, help });
     for (const [labels, { counts, sumMs }] of samples) {

@@ -3,30 +3,30 @@ import { Exposition, type Sample } from './exposition.ts';
 import type { ProcessMeasures } from './process-measures.ts';
 import type { RequestMeasures } from './requests.ts';
 
-/** What the server of a node is doing now. */
+/** The current load of the HTTP server. */
 export interface ServerNumbers {
   readonly connections: number;
   readonly inFlight: number;
-  /** Of long bodies that arrive, and of long answers that their clients have not taken. */
+  /** Memory used by large request bodies; `untakenBytes` is the same for unread responses. */
   readonly bodyBytes: number;
   readonly untakenBytes: number;
 }
 
-/** Everything that a node tells those who watch it. */
+/** The data sources for `/metrics` and `/debug/vars`. */
 export interface MonitoringSources {
   readonly version: string;
   readonly requests: RequestMeasures;
   readonly process: ProcessMeasures;
   readonly server: () => ServerNumbers;
-  /** Null while the node is in no cluster. */
+  /** Returns null until the node is part of a cluster. */
   readonly node: () => NodeReport | null;
-  /** Null: this node makes none. */
+  /** Returns null if automatic backups are not configured. */
   readonly backups: () => BackupCounts | null;
   /** Adds the metrics of a service that only some nodes run. */
   readonly writeMore?: ((out: Exposition) => void) | undefined;
 }
 
-/** The text of `/metrics`. docs/monitoring.md has the same list. */
+/** Builds the `/metrics` response. docs/monitoring.md must list the same metrics. */
 export function metricsText(sources: MonitoringSources): string {
   const out = new Exposition();
   out.gauge('quorlite_build_info', 'Always 1; the labels say what runs.', [

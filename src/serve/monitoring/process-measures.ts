@@ -5,7 +5,7 @@ import { Histogram } from '../../base/histogram.ts';
 /** How often the event loop is checked for delays. */
 const LOOK_MS = 100;
 
-/** The same while it works for less than `IDLE_SHARE` of the time: each check wakes the process. */
+/** The longest check interval, used below `IDLE_SHARE` utilization to avoid needless wake-ups. */
 const IDLE_LOOK_MS = 2000;
 const IDLE_SHARE = 0.02;
 
@@ -16,7 +16,7 @@ const KINDS: ReadonlyMap<number, string> = new Map([
   [constants.NODE_PERFORMANCE_GC_WEAKCB, 'weakcb'],
 ]);
 
-/** What holds up this process, whatever runs in it: garbage collections, and long turns. */
+/** Measures garbage collection pauses and event loop delays of the whole process. */
 export class ProcessMeasures {
   readonly delays: Histogram = new Histogram();
   /** Garbage collections, by kind. */

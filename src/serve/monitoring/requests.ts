@@ -1,21 +1,21 @@
 import { Histogram } from '../../base/histogram.ts';
 import type { AnswerPort } from '../http/answer-port.ts';
 
-/** How a request went: answered, refused for what the client did, or failed here. */
+/** The outcome of a request: success, client error (4xx) or server error. */
 export type Outcome = 'ok' | 'refused' | 'failed';
 
-/** How long the requests of one route took, by how they went. */
+/** The request durations of one route, by outcome. */
 export type Durations = Readonly<Record<Outcome, Histogram>>;
 
-/** What a server counts about requests. Labels come from the code, never from a request. */
+/** Request metrics of a server. Label values are fixed in the code, never taken from requests. */
 export class RequestMeasures {
   readonly #routes = new Map<string, Durations>();
-  /** Answers that were errors, by status and code. */
+  /** Counts of error responses, by status and code. */
   readonly #errors = new Map<string, number>();
-  /** Connections that were closed at once, because there were too many. */
+  /** The number of connections rejected because of the connection limit. */
   connectionsRefused = 0;
 
-  /** Those of a route, such as `/db/execute`. */
+  /** Returns the duration histograms of a route, such as `/db/execute`. */
   of(route: string): Durations {
     const known = this.#routes.get(route);
     if (known !== undefined) return known;
@@ -30,7 +30,7 @@ export class RequestMeasures {
     return ok.count + refused.count + failed.count;
   }
 
-  /** An answer is an error; `code` is empty when it has none of ours. */
+  /** Counts an error response. `code` is empty if there is no quorlite error code. */
   countError(status: number, code: string): void {
     const key = `${status} ${code}`;
     this.#errors.set(key, (this.#errors.get(key) ?? 0) + 1);
@@ -52,7 +52,7 @@ export class RequestMeasures {
   }
 }
 
-/** How a request went, by its answer. */
+/** Classifies a request by its response. */
 export function outcomeOf({
   statusCode: status,
   isError = false,

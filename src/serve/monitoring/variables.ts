@@ -1,6 +1,6 @@
 import type { MonitoringSources } from './metrics.ts';
 
-/** rqlite's names for the requests to a route. */
+/** Maps rqlite's request counter names to routes. */
 const REQUESTS = {
   executions: '/db/execute',
   queries: '/db/query',
@@ -15,7 +15,7 @@ const REQUESTS = {
   num_status: '/status',
 } as const;
 
-/** The document of `/debug/vars`: what rqlite counts there, as far as it happens here. */
+/** Builds the `/debug/vars` document, with those of rqlite's counters that apply to quorlite. */
 export function variablesOf(sources: MonitoringSources): Readonly<Record<string, unknown>> {
   const { requests } = sources;
   const node = sources.node();
@@ -34,7 +34,7 @@ export function variablesOf(sources: MonitoringSources): Readonly<Record<string,
     store: {
       num_snapshots: node?.measures.compactions ?? 0,
       num_restores: node?.measures.copiesInstalled ?? 0,
-      // A node goes on with the database that it has, and makes none from a snapshot.
+      // Always 0: at startup a node reuses its database instead of restoring a snapshot.
       num_restores_start: 0,
       num_restores_start_skipped: node?.hadData === true ? 1 : 0,
       num_ignored_joins: node?.measures.joinsOfMembers ?? 0,
