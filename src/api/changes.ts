@@ -75,8 +75,8 @@ export async function* follow(
 ): AsyncGenerator<ChangedTransaction, void, undefined> {
   const start = since === undefined ? { index: 0, count: 0 } : parsePosition(since);
   if (start === null) {
-    const text = 'it is the id of a transaction, such as 812 or 812.1';
-    throw new QuorliteError('invalid-request', `Cannot follow since ${since}: ${text}`);
+    const text = 'it must be a transaction id, such as 812 or 812.1';
+    throw new QuorliteError('invalid-request', `Cannot read changes since ${since}: ${text}`);
   }
   const reader = new TransactionReader(start, wantsTables(tables));
   let after = since === undefined ? null : start.index - 1;

@@ -105,7 +105,7 @@ export async function* piecesOf(source: DatabaseSource): AsyncGenerator<Uint8Arr
   try {
     yield* typeof source === 'string' ? createReadStream(source) : source;
   } catch (cause) {
-    const text = `Cannot read what is to be loaded: ${messageOf(cause)}`;
+    const text = `Cannot read the data to load: ${messageOf(cause)}`;
     throw new QuorliteError('disk', text, { cause });
   }
 }

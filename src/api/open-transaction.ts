@@ -75,7 +75,7 @@ export class OpenTransaction {
   async #run(statements: readonly Statement[], options: ReadOptions): Promise<Answer> {
     if (this.lost !== null) throw this.lost;
     if (this.#state === 'ended') {
-      const text = 'Cannot go on: a statement has ended the transaction';
+      const text = 'Cannot continue: a statement has ended the transaction';
       throw new QuorliteError('transaction-ended', text);
     }
     const begins = this.#state === 'new' && !this.isReadOnly;
@@ -122,6 +122,6 @@ export function untilError(statements: readonly Statement[]): readonly Statement
 }
 
 function ended(why: string, cause: QuorliteError): QuorliteError {
-  const text = `The transaction is over, and nothing of it happened: ${why}`;
+  const text = `The transaction was rolled back: ${why}`;
   return new QuorliteError('transaction-ended', text, { cause });
 }

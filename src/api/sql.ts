@@ -72,8 +72,8 @@ function refuseQuoted(strings: readonly string[]): void {
     splitter.push(PLACE);
     const inside = splitter.pending();
     if (inside === 'string' || inside === 'name' || inside === 'comment') {
-      const text = `Cannot use the value behind ${JSON.stringify(before.slice(-20))}`;
-      const reason = 'it stands in quotes or in a comment; remove them';
+      const text = `Cannot bind the value after ${JSON.stringify(before.slice(-20))}`;
+      const reason = 'it is in quotes or in a comment; move it outside';
       throw new QuorliteError('invalid-request', `${text}: ${reason}`);
     }
   }

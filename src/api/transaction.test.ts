@@ -138,10 +138,10 @@ test('a transaction cannot be used during a nested transaction or after it ends'
     kept = tx;
     await tx.transaction(async (inner) => {
       await insert(inner, 'a');
-      await assert.rejects(insert(tx, 'b'), /while a part of it runs/);
+      await assert.rejects(insert(tx, 'b'), /during a nested one/);
       await assert.rejects(
         tx.transaction(() => Promise.resolve()),
-        /while a part of it runs/,
+        /during a nested one/,
       );
     });
   });
@@ -170,7 +170,7 @@ test('an aborted transaction rejects even if the callback catches the error', as
     await assert.rejects(insert(tx, 'b'), OVER);
     await assert.rejects(insert(tx, 'c'), OVER);
   });
-  await assert.rejects(result, { ...OVER, message: /nothing of it happened: the leader did not/ });
+  await assert.rejects(result, { ...OVER, message: /was rolled back: the leader did not/ });
   assert.deepEqual(await names(), []);
 });
 

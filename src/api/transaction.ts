@@ -167,7 +167,7 @@ class Scope {
       throw new QuorliteError('invalid-request', text);
     }
     if (this.#part !== null) {
-      const text = 'Cannot use a transaction while a part of it runs: use that, or wait for it';
+      const text = 'Cannot use a transaction during a nested one: use the nested one, or await it';
       throw new QuorliteError('invalid-request', text);
     }
   }

@@ -84,7 +84,7 @@ test('client errors never contain the password', async () => {
   }
   const url = server.url.replace('//', '//ann:s3cret@');
   await assert.rejects(ask({ nodes: [url] }), (error: Error) => {
-    assert.match(error.message, /^Not allowed: the node does not know this user/);
+    assert.match(error.message, /^Not allowed: the user name or password is wrong/);
     return !JSON.stringify(error).includes('s3cret');
   });
   await server[Symbol.asyncDispose]();
@@ -99,7 +99,7 @@ test('connect() rejects conflicting credentials and invalid certificates', () =>
   };
   refuses({ ...ANN, token: 'abc' }, /a user or a token, not both/);
   refuses({ password: 'x' }, /no user/);
-  refuses({ user: 'a:b' }, /no colon/);
+  refuses({ user: 'a:b' }, /must not contain a colon/);
   refuses({ token: 'a\nb' }, /cannot send/);
   for (const part of ['ca', 'cert', 'key']) {
     refuses({ tls: { [part]: 'nonsense' } }, /Cannot use the certificates: /);

@@ -39,7 +39,7 @@ export function authorizationOf({ user = '', password = '', token }: Credentials
     return `Bearer ${token}`;
   }
   if (user === '') return password === '' ? '' : refuse('there is a password, but no user');
-  if (user.includes(':')) refuse('the name of a user has no colon');
+  if (user.includes(':')) refuse('a user name must not contain a colon');
   return `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}`;
 }
 

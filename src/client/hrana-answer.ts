@@ -70,7 +70,7 @@ export function readPipeline(text: string, bigints: boolean): PipelineAnswer {
   };
   const [first] = results;
   if (first?.type !== 'ok')
-    throw new QuorliteError('invalid-request', first?.error.message ?? 'There is no result');
+    throw new QuorliteError('invalid-request', first?.error.message ?? 'Empty response');
   const { step_results: done, step_errors: errors } = first.response.result;
   const outcomes = done.map((result, at) => {
     if (result !== null) return outcomeOf(result, result.rows, { result, bigints });
@@ -116,7 +116,7 @@ function parse(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch (cause) {
-    throw new QuorliteError('wrong-version', 'The server answered with something else', { cause });
+    throw new QuorliteError('wrong-version', 'Malformed response: expected JSON', { cause });
   }
 }
 

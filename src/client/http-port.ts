@@ -233,7 +233,7 @@ async function* wholeOf(pieces: AsyncIterable<Uint8Array> | []): AsyncGenerator<
   try {
     yield* pieces;
   } catch (cause) {
-    const text = `The node broke the backup off: ${messageOf(cause)}. Its log says why`;
+    const text = `The node aborted the backup: ${messageOf(cause)}. See its log for the cause`;
     throw new QuorliteError('no-leader', text, { cause });
   }
 }

@@ -56,7 +56,7 @@ const STATUSES: Readonly<Record<number, ErrorCode>> = {
 };
 
 const UNAUTHORIZED =
-  'Not allowed: the node does not know this user and password, or this user may not do it';
+  'Not allowed: the user name or password is wrong, or the user lacks the permission';
 
 /** Returns whether a retry may succeed. Retrying a write safely needs an idempotency key. */
 export function mayTryAgain({ code }: QuorliteError): boolean {

@@ -25,7 +25,9 @@ export function checkBackup({ format, vacuum, tables }: BackupContent): void {
   const isSql = format === 'sql';
   if (vacuum && isSql) throw refusal('invalid vacuum: a backup as SQL has no unused space');
   if (tables.length > 0 && !isSql)
-    throw refusal(`invalid tables: a backup as ${format} has all of them; ask for the format sql`);
+    throw refusal(
+      `invalid tables: a backup as ${format} always has all tables; use the format sql`,
+    );
 }
 
 function refusal(reason: string): QuorliteError {

@@ -18,13 +18,13 @@ test('checkSettings() explains why a setting is invalid', () => {
     [null, /a JSON object is needed, with some of maxBytes, /],
     [[], /a JSON object is needed/],
     ['maxBytes', /a JSON object is needed/],
-    [{ size: 1 }, /there is no "size"; there are maxBytes, /],
-    [JSON.parse('{"__proto__": 1}'), /there is no "__proto__"/],
-    [{ maxBytes: '1000000' }, /maxBytes is 0, or an integer from 65536 to /],
-    [{ maxBytes: null }, /maxBytes is 0/],
-    [{ statementTimeoutMs: -1 }, /statementTimeoutMs is 0, or an integer from 10 /],
-    [{ vacuumIntervalMs: 1e99 }, /vacuumIntervalMs is 0/],
-    [{ changes: 1 }, /changes is true or false/],
+    [{ size: 1 }, /unknown setting "size"; use maxBytes, /],
+    [JSON.parse('{"__proto__": 1}'), /unknown setting "__proto__"/],
+    [{ maxBytes: '1000000' }, /maxBytes must be 0 or an integer from 65536 to /],
+    [{ maxBytes: null }, /maxBytes must be 0/],
+    [{ statementTimeoutMs: -1 }, /statementTimeoutMs must be 0 or an integer from 10 /],
+    [{ vacuumIntervalMs: 1e99 }, /vacuumIntervalMs must be 0/],
+    [{ changes: 1 }, /changes must be true or false/],
   ];
   for (const [given, message] of wrong)
     assert.throws(() => checkSettings(given), { code: 'invalid-request', message });

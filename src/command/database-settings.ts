@@ -88,24 +88,25 @@ export function checkSettings(given: unknown): Partial<DatabaseSettings> {
       continue;
     }
     if (name === 'protocol') {
-      if (value !== 'raft' && value !== 'chain') throw refusal('protocol is "raft" or "chain"');
+      if (value !== 'raft' && value !== 'chain')
+        throw refusal('protocol must be "raft" or "chain"');
       continue;
     }
     if (name === 'changes') {
-      if (typeof value !== 'boolean') throw refusal('changes is true or false');
+      if (typeof value !== 'boolean') throw refusal('changes must be true or false');
       continue;
     }
     if (name === 'shardLeader') {
       if (typeof value !== 'string' || value.length > 255)
-        throw refusal('shardLeader is the id of a node');
+        throw refusal('shardLeader must be a node id');
       continue;
     }
     const range = Object.hasOwn(RANGES, name) ? RANGES[name as keyof typeof RANGES] : undefined;
-    if (range === undefined) throw refusal(`there is no "${name}"; there are ${names}`);
+    if (range === undefined) throw refusal(`unknown setting "${name}"; use ${names}`);
     const [min, max] = range;
     const isInside = Number.isInteger(value) && value >= min && value <= max;
     if (!isInside && value !== 0)
-      throw refusal(`${name} is 0, or an integer from ${min} to ${max}`);
+      throw refusal(`${name} must be 0 or an integer from ${min} to ${max}`);
   }
   return given;
 }

@@ -53,7 +53,7 @@ test('checkWork() and decodeWork() have the same nesting limit for conditions', 
   assert.equal(decodeWork(encodeWork(deeper)), null);
   assert.throws(() => {
     checkWork(deeper);
-  }, /51 conditions inside each other: the limit is 50\. /);
+  }, /51 nested conditions: the limit is 50\. /);
 });
 
 test('checkWork() reports the limits on statements and parameters', () => {

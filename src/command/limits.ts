@@ -56,7 +56,7 @@ function bytesMaxOf(value: Value): number {
 
 function bytesMaxOfCondition(condition: Condition, depth: number): number {
   if (depth > CONDITION_DEPTH_MAX)
-    throw tooLarge(`${depth} conditions inside each other`, CONDITION_DEPTH_MAX);
+    throw tooLarge(`${depth} nested conditions`, CONDITION_DEPTH_MAX);
   switch (condition.kind) {
     case 'not':
       return FRAME_BYTES_MAX + bytesMaxOfCondition(condition.condition, depth + 1);
@@ -72,6 +72,6 @@ function bytesMaxOfCondition(condition: Condition, depth: number): number {
 }
 
 function tooLarge(what: string, limit: number): QuorliteError {
-  const message = `Cannot take a request with ${what}: the limit is ${limit}. Send it in parts`;
+  const message = `Cannot accept a request with ${what}: the limit is ${limit}. Send it in parts`;
   return new QuorliteError('too-large', message);
 }

@@ -32,7 +32,7 @@ export const CLIENT_LENGTH_MAX = 255;
 /** Appends a key: text client, varint number, varint received, varint since, text digest. */
 export function writeKey(writer: ByteWriter, key: RequestKey): void {
   const { client, number, received, since, digest } = key;
-  assert(client.length <= CLIENT_LENGTH_MAX, () => `A client has a name of ${client.length}`);
+  assert(client.length <= CLIENT_LENGTH_MAX, () => `Client name too long: ${client.length}`);
   writer.text(client).varint(number).varint(received).varint(since).text(digest);
 }
 

@@ -64,21 +64,22 @@ const DAY_MS = 86_400_000;
 /** Validates sink settings, keyed by name. A null value removes a sink. @throws {QuorliteError} */
 export function checkSinks(given: unknown): void {
   if (typeof given !== 'object' || given === null || Array.isArray(given))
-    throw refusal('an object with a name for each is needed');
+    throw refusal('expected an object that maps sink names to settings');
   for (const [name, sink] of Object.entries(given as Record<string, unknown>)) {
-    if (!/^[\w-]{1,64}$/.test(name)) throw refusal(`"${name}" is no name: use letters and digits`);
+    if (!/^[\w-]{1,64}$/.test(name))
+      throw refusal(`invalid name "${name}": use letters and digits`);
     if (sink !== null) checkSink(name, sink);
   }
 }
 
 function checkSink(name: string, given: unknown): void {
   if (typeof given !== 'object' || given === null || Array.isArray(given))
-    throw refusal(`${name} is an object, such as {"url":"https://example.com"}`);
+    throw refusal(`${name} must be an object, such as {"url":"https://example.com"}`);
   const known: Readonly<Record<string, unknown>> = { url: '', ...DEFAULT_SINK };
   for (const [field, value] of Object.entries(given as Record<string, unknown>)) {
     const usual = Object.hasOwn(known, field) ? known[field] : undefined;
     if (usual === undefined)
-      throw refusal(`${name} has no "${field}"; there are ${Object.keys(known).join(', ')}`);
+      throw refusal(`unknown field "${field}" in ${name}; use ${Object.keys(known).join(', ')}`);
     const problem = problemOf(field, value, usual);
     if (problem !== null) throw refusal(`${field} of ${name} ${problem}`);
   }
@@ -87,17 +88,17 @@ function checkSink(name: string, given: unknown): void {
 function problemOf(field: string, value: unknown, usual: unknown): string | null {
   if (field === 'tables') {
     const isList = Array.isArray(value) && value.every((one) => typeof one === 'string');
-    return isList ? null : 'is a list of names';
+    return isList ? null : 'must be a list of names';
   }
-  if (typeof value !== typeof usual) return `is a ${typeof usual}`;
+  if (typeof value !== typeof usual) return `must be a ${typeof usual}`;
   if (typeof value === 'number')
     return Number.isInteger(value) && value >= 0 && value <= DAY_MS
       ? null
-      : `is an integer from 0 to ${DAY_MS}`;
+      : `must be an integer from 0 to ${DAY_MS}`;
   if (field === 'url' && !PROTOCOLS.test(String(value)))
-    return 'begins with http://, https:// or nats://, or is file:NAME or stdout:';
+    return 'must begin with http://, https:// or nats://, or be file:NAME or stdout:';
   if (field === 'envelope' && !ENVELOPES.includes(String(value)))
-    return `is one of ${ENVELOPES.join(', ')}`;
+    return `must be one of ${ENVELOPES.join(', ')}`;
   return field === 'match' ? problemOfPattern(String(value)) : null;
 }
 
@@ -105,7 +106,7 @@ function problemOfPattern(pattern: string): string | null {
   try {
     return new RegExp(pattern).source === '' ? 'is empty' : null;
   } catch (cause) {
-    return `is no regular expression: ${cause instanceof Error ? cause.message : ''}`;
+    return `is not a regular expression: ${cause instanceof Error ? cause.message : ''}`;
   }
 }
 

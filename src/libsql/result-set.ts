@@ -55,7 +55,7 @@ function valueOf(value: ResultValue, intMode: IntMode): Value {
   if (typeof value !== 'bigint') return value;
   if (intMode === 'number') {
     const advice = 'set intMode to bigint or string';
-    throw new RangeError(`Cannot give the integer ${value} as an exact number: ${advice}`);
+    throw new RangeError(`Cannot return the integer ${value} as an exact number: ${advice}`);
   }
   return intMode === 'string' ? value.toString() : value;
 }

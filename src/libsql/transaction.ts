@@ -42,6 +42,6 @@ export class LibsqlTransaction extends LibsqlQueries {
   }
 
   #check(): void {
-    if (this.#isClosed) throw new LibsqlError('The transaction is over', 'TRANSACTION_CLOSED');
+    if (this.#isClosed) throw new LibsqlError('The transaction is closed', 'TRANSACTION_CLOSED');
   }
 }

@@ -70,16 +70,16 @@ export class Gate {
   admit(sender: Sender, isPublic: boolean): Access | Promise<Access> {
     const { host, origin, site, authorization } = sender;
     if (!this.#isOwn(host)) {
-      const text = `this node is not known as ${host}, which is none of its allowed hosts`;
+      const text = `this node is not known as ${host}: add that name to its allowed hosts`;
       throw new QuorliteError('wrong-host', text);
     }
     if (origin !== null && !this.#isAllowed(origin, host)) {
-      const text = `web pages of ${origin} may not use this node: it allows another, or none`;
+      const text = `web pages of ${origin} may not use this node: the origin is not allowed`;
       throw new QuorliteError('forbidden', text);
     }
     const embeds = origin === null && site === 'cross-site' && !isPublic;
     if (embeds && this.#options.allowOrigin !== '*') {
-      const text = "other web pages may not link to this: the allowed origin is not '*'";
+      const text = "cross-site requests are forbidden: the allowed origin is not '*'";
       throw new QuorliteError('forbidden', text);
     }
     return this.#options.users.accessFor(authorization);
@@ -116,7 +116,7 @@ export function checkPermissions(
   const missing = permissions.find((permission) => !access.permits(permission, database));
   if (missing === undefined) return;
   if (access.isPending === true)
-    throw new QuorliteError('not-ready', 'this node does not know yet who may use it');
+    throw new QuorliteError('not-ready', 'this node has not loaded its users yet');
   const text = `this needs a user with the permission ${missing} for the database ${database}`;
   throw new QuorliteError('unauthorized', text);
 }

@@ -40,7 +40,7 @@ export function requestKey(text: string, work: Work, part: Part = WHOLE): Reques
   const lengthMax = CLIENT_LENGTH_MAX - PREFIX.length;
   if (text.length === 0 || text.length > lengthMax) {
     const problem = `an Idempotency-Key must have 1 to ${lengthMax} characters`;
-    throw new QuorliteError('invalid-request', `Cannot take the request: ${problem}`);
+    throw new QuorliteError('invalid-request', `Invalid request: ${problem}`);
   }
   const asked = Buffer.concat([Buffer.from(transaction), encodeWork(work)]);
   return { client: PREFIX + text, number, received: 0, since: ALONE, digest: digestOf(asked) };

@@ -3,7 +3,7 @@ import type { Logger } from '../base/logger.ts';
 
 /** Logs an unexpected error. A failed assertion also terminates the process. */
 export function reportInternal(logger: Logger, cause: unknown): void {
-  logger.error?.('Cannot answer a request: an internal error', { error: cause });
+  logger.error?.('A request failed with an internal error', { error: cause });
   if (!(cause instanceof AssertionError)) return;
   // This process can no longer be trusted.
   process.nextTick(() => {

@@ -129,7 +129,7 @@ for (const path of ['plain', 'node'] as const) {
     await setup.arrived();
     const other = await setup.connect();
     other.write(ask);
-    assert.match(await other.answer(), /^HTTP\/1\.1 503 [^]*too many large answers/);
+    assert.match(await other.answer(), /^HTTP\/1\.1 503 [^]*too many large responses/);
     // A write's response is never rejected, because the write has already been committed.
     other.write(post('["b"]'));
     assert.match(await other.answer(), /^HTTP\/1\.1 200/);
@@ -459,14 +459,14 @@ test('HttpServer does not execute cross-origin requests', async () => {
   const client = await setup.connect();
   const drop = 'Content-Type: text/plain\r\nOrigin: https://evil.example\r\n';
   client.write(post('DROP TABLE t', drop));
-  assert.match(await client.answer(), /^HTTP\/1.1 403 [^]*it allows another, or none\n$/);
+  assert.match(await client.answer(), /^HTTP\/1.1 403 [^]*the origin is not allowed\n$/);
   for (const fields of ['', 'TE: trailers\r\n']) {
     const image = `Host: a\r\nSec-Fetch-Site: cross-site\r\n${fields}`;
     client.write(`GET /db/query?q=SELECT+1 HTTP/1.1\r\n${image}\r\n`);
-    assert.match(await client.answer(), /^HTTP\/1.1 403 [^]*may not link to this/);
+    assert.match(await client.answer(), /^HTTP\/1.1 403 [^]*cross-site requests are forbidden/);
   }
   client.write('GET /db/query?q=SELECT+1 HTTP/1.1\r\nHost: evil.example\r\n\r\n');
-  assert.match(await client.answer(), /^HTTP\/1.1 421 [^]*none of its allowed hosts\n$/);
+  assert.match(await client.answer(), /^HTTP\/1.1 421 [^]*to its allowed hosts\n$/);
   assert.deepEqual(setup.database.calls, []);
 });
 

@@ -210,7 +210,7 @@ export class HttpServer {
     // Responses that already started, such as streams, leave their connections open when done.
     const sweep = setInterval(() => this.#turns.closeIdle(), SWEEP_MS);
     const grace = setTimeout(() => {
-      this.#options.logger.warn?.('Closing connections with requests under way', {
+      this.#options.logger.warn?.('Closing connections with unfinished requests', {
         connections: this.#turns.connections,
       });
       this.#turns.closeAll();
@@ -295,7 +295,7 @@ export class HttpServer {
   #secure(socket: Socket, tls: TlsAcceptor, plain: PlainConnections): void {
     tls.accept(socket, (accepted) => {
       const reason = accepted.kind === 'secure' ? accepted.problem : accepted.reason;
-      if (reason !== null) this.#options.logger.debug?.('A client does not pass TLS', { reason });
+      if (reason !== null) this.#options.logger.debug?.('TLS with a client failed', { reason });
       if (accepted.kind === 'failed') {
         if (accepted.isPlain) endWith(socket, NOT_SECURE);
         return;
@@ -309,7 +309,7 @@ export class HttpServer {
   #onClientError(error: Error, socket: Socket): void {
     // Connection resets are routine and not worth logging.
     if (!('code' in error && error.code === 'ECONNRESET')) {
-      this.#options.logger.debug?.('A client sent no usable request', { error });
+      this.#options.logger.debug?.('Cannot read a request from a client', { error });
     }
     // If complete requests preceded the error, respond to those and then close.
     if (!this.#turns.breakAfterAnswers(socket)) answerClientError(socket, error);

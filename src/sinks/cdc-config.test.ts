@@ -52,18 +52,18 @@ test("readCdcConfig() accepts every form of rqlite's -cdc-config", (t) => {
 
 test('checkSinks() explains invalid settings', () => {
   const wrong: readonly (readonly [unknown, RegExp])[] = [
-    [[], /an object with a name/],
-    [{ 'a b': null }, /"a b" is no name/],
-    [{ a: 1 }, /a is an object/],
-    [{ a: { uri: 'x' } }, /a has no "uri"; there are url, envelope, /],
-    [{ a: { url: 'ftp://x' } }, /url of a begins with http/],
-    [{ a: { url: 'file:../../x' } }, /url of a begins with/],
-    [{ a: { envelope: 'avro' } }, /envelope of a is one of quorlite, rqlite, debezium/],
-    [{ a: { match: '(' } }, /match of a is no regular expression/],
-    [{ a: { batchSize: -1 } }, /batchSize of a is an integer/],
-    [{ a: { insecure: 'yes' } }, /insecure of a is a boolean/],
-    [{ a: { tables: 'x' } }, /tables of a is a list/],
-    [{ a: { ['__proto__x']: 1 } }, /a has no/],
+    [[], /an object that maps sink names/],
+    [{ 'a b': null }, /invalid name "a b"/],
+    [{ a: 1 }, /a must be an object/],
+    [{ a: { uri: 'x' } }, /unknown field "uri" in a; use url, envelope, /],
+    [{ a: { url: 'ftp://x' } }, /url of a must begin with http/],
+    [{ a: { url: 'file:../../x' } }, /url of a must begin with/],
+    [{ a: { envelope: 'avro' } }, /envelope of a must be one of quorlite, rqlite, debezium/],
+    [{ a: { match: '(' } }, /match of a is not a regular expression/],
+    [{ a: { batchSize: -1 } }, /batchSize of a must be an integer/],
+    [{ a: { insecure: 'yes' } }, /insecure of a must be a boolean/],
+    [{ a: { tables: 'x' } }, /tables of a must be a list/],
+    [{ a: { ['__proto__x']: 1 } }, /unknown field/],
   ];
   for (const [given, message] of wrong)
     assert.throws(() => checkSinks(given), { code: 'invalid-request', message }, String(message));

@@ -88,7 +88,10 @@ const CALLS: Readonly<Record<string, (db: Quorlite, folder: string) => Promise<v
     await db.execute`DROP TABLE large`;
     const settings = (await db.databases.list()).map((database) => database.settings.maxBytes);
     assert.deepEqual(settings, [0, 65_536, 65_536]);
-    const wrong = { code: 'invalid-request', message: /maxBytes is 0, or an integer from 65536/ };
+    const wrong = {
+      code: 'invalid-request',
+      message: /maxBytes must be 0 or an integer from 65536/,
+    };
     await assert.rejects(db.databases.configure('small', { maxBytes: 1 }), wrong);
     await assert.rejects(db.databases.configure('none', {}), { code: 'unknown-database' });
   },
@@ -126,7 +129,7 @@ const CALLS: Readonly<Record<string, (db: Quorlite, folder: string) => Promise<v
     await db.backup(join(folder, 'saved.db'));
   },
   'what cannot be loaded leaves everything as it was': async (db, folder) => {
-    const missing = { code: 'disk', message: /^Cannot read what is to be loaded: ENOENT/ };
+    const missing = { code: 'disk', message: /^Cannot read the data to load: ENOENT/ };
     await assert.rejects(db.databases.load('main', join(folder, 'missing.db')), missing);
     const broken = async function* (): AsyncGenerator<Uint8Array> {
       yield new Uint8Array(100_000);

@@ -49,7 +49,7 @@ export class Follower {
     const { since, tables } = followed;
     const start = since === '' ? { index: 0, count: 0 } : parsePosition(since);
     if (start === null) {
-      const text = `since is the id of a transaction, such as 812 or 812.1, not ${since}`;
+      const text = `since must be a transaction id, such as 812 or 812.1, not ${since}`;
       throw new QuorliteError('invalid-request', text);
     }
     this.#followed = followed;
@@ -92,6 +92,6 @@ export class Follower {
 export function checkReadsAll(access: Access, database: string): void {
   checkPermissions(access, ['query'], database);
   if (access.rightsOn(database, 'query') === undefined) return;
-  const text = 'to follow changes needs the right to read the whole database';
+  const text = 'subscribing to changes requires permission to read the whole database';
   throw new QuorliteError('unauthorized', text);
 }

@@ -67,7 +67,7 @@ export class LiveResult {
         this.#waiting.push({ change, bytes: bytesOf(rows.flatMap((row) => Object.values(row))) });
         const total = this.#waiting.reduce((sum, { bytes }) => sum + bytes, 0);
         if (this.#waiting.length > WAITING_MAX || total > WAITING_BYTES_MAX)
-          this.#fail(new QuorliteError('overloaded', 'the client is too slow: begin anew'));
+          this.#fail(new QuorliteError('overloaded', 'the client is too slow: subscribe again'));
         this.#wake();
       },
       onError: (error) => {

@@ -98,7 +98,7 @@ export function done(type: string): Answer {
 }
 
 function resultOf(type: string, [result]: readonly HranaResult[]): Answer {
-  if (result === undefined) throw new HranaError('NO_RESULT', 'The database gave no result');
+  if (result === undefined) throw new HranaError('NO_RESULT', 'The database returned no result');
   if (result.kind === 'error') return { isError: true, json: [result.json] };
   return { isError: false, json: [`{"type":"${type}","result":`, result.json, '}'] };
 }

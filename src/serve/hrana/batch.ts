@@ -102,7 +102,7 @@ function readValue(given: unknown): Value {
 function readInteger(digits: string): bigint {
   const value = /^-?\d{1,19}$/.test(digits) ? BigInt(digits) : null;
   if (value !== null && value >= INT64_MIN && value <= INT64_MAX) return value;
-  throw new HranaError('ARGS_INVALID', 'An integer must be digits of at most 64 bits');
+  throw new HranaError('ARGS_INVALID', 'An integer must be a decimal string within 64 bits');
 }
 
 function readCondition(given: unknown, depth: number): Condition {

@@ -38,6 +38,6 @@ function parse(baton: string): JsonObject {
   try {
     return objectOf(JSON.parse(Buffer.from(baton, 'base64url').toString()), 'baton');
   } catch {
-    throw malformed('the baton is none of this database');
+    throw malformed('the baton is invalid');
   }
 }

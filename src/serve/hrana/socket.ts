@@ -91,7 +91,7 @@ export class HranaSocket {
     try {
       this.#turn = this.#turn.then(() => turnFor(bytes.length));
       await this.#turn;
-      if (isBinary) throw malformed('messages must be texts');
+      if (isBinary) throw malformed('messages must be text frames');
       const message = parseObject(bytes, 'a message');
       if (message['type'] === 'hello') await this.#greet(message['jwt']);
       else await this.#onRequest(message);
@@ -163,7 +163,7 @@ export class HranaSocket {
   }
 
   #open(id: number): void {
-    if (this.#streams.has(id)) throw malformed(`the stream ${id} is open`);
+    if (this.#streams.has(id)) throw malformed(`the stream ${id} is already open`);
     if (this.#streams.size >= STREAMS_MAX)
       throw new HranaError('TOO_MANY_STREAMS', `Cannot open more than ${STREAMS_MAX} streams`);
     const reader = new WaitingReader();
@@ -235,7 +235,7 @@ export class HranaSocket {
   /** Calls `run` after the earlier requests of the same stream have finished. */
   #inOrder(open: OpenStream, run: () => Promise<Answer>): Promise<Answer> {
     const answered = open.last.then(() => {
-      if (this.#isGone) throw new HranaError('STREAM_CLOSED', 'The client has left');
+      if (this.#isGone) throw new HranaError('STREAM_CLOSED', 'The client disconnected');
       return run();
     });
     open.last = answered.then(ignore, ignore);

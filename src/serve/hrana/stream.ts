@@ -129,7 +129,7 @@ export class Stream {
       if (isOpen || statements.some(mayBegin)) this.close();
       const isUnknown = cause instanceof QuorliteError && cause.code === 'unknown-outcome';
       if (!isUnknown || !commitNothing(statements, isOpen)) throw cause;
-      const text = 'The transaction is over, and nothing of it has happened: its leader is lost';
+      const text = 'The transaction was rolled back because the leader was lost';
       throw new QuorliteError('transaction-ended', text, { cause });
     }
   }

@@ -26,7 +26,7 @@ function backupHandler({ answers, logger }: Omit<ClusterRoutesOptions, 'server'>
     try {
       await answers.stream(response, { contentType, servedBy, index }, body);
     } catch (error) {
-      logger.info?.('A backup was broken off', { reason: messageOf(error) });
+      logger.info?.('A backup was interrupted', { reason: messageOf(error) });
     }
   };
 }

@@ -92,7 +92,7 @@ function stepdownHandler({ answers }: ClusterRoutesOptions): Handler {
 async function checkSuccessor(database: Database, id: string): Promise<void> {
   const node = (await database.nodes(ASKING_NOBODY)).find((member) => member.id === id);
   let reason: string;
-  if (node === undefined) reason = 'is no member of the cluster';
+  if (node === undefined) reason = 'is not a member of the cluster';
   else if (node.leader) reason = 'is the leader already';
   else if (!node.voter) reason = 'has no vote';
   else return;

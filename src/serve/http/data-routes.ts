@@ -56,7 +56,7 @@ export class DataRoutes {
         const reply = await this.#options.inFlight.run(() => this.#ask(kind, exchange, statements));
         // Only a read's result may be discarded, because the client can safely retry a read.
         if (kind === 'query' && !this.#options.answers.hasRoom(reply.body.length)) {
-          const text = 'too many large answers wait for their clients, try again later';
+          const text = 'too many large responses are waiting to be sent, try again later';
           throw new QuorliteError('overloaded', text);
         }
         this.#answer(exchange, reply);
@@ -86,7 +86,7 @@ export class DataRoutes {
     const { access, database, key, name, parameters, response } = exchange;
     const { noLeader, pretty, timeoutMs, wait } = parameters;
     if (key !== null)
-      throw new QuorliteError('invalid-request', 'a queued write has no Idempotency-Key');
+      throw new QuorliteError('invalid-request', 'a queued write cannot have an Idempotency-Key');
     if (!noLeader && database.leader() === null) throw new QuorliteError('no-leader', '');
     const queue = queues.of(name, database, access.rightsOn(name, 'execute'));
     const { sequenceNumber, written } = await queue.add(statements, timeoutMs);

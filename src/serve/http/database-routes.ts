@@ -62,7 +62,7 @@ export function databaseRoutes(
       default: {
         const text =
           'use POST /databases/NAME/rename?to=NEW, /fork?to=NEW, /create, /settings or /load';
-        throw new QuorliteError('invalid-request', `Cannot do ${target.path}: ${text}`);
+        throw new QuorliteError('invalid-request', `Unknown action ${target.path}: ${text}`);
       }
     }
   };

@@ -162,6 +162,6 @@ export function bodyError(outcome: Exclude<BodyOutcome, { kind: 'body' }>): Quor
     case 'crowded':
       return new QuorliteError('overloaded', 'too many request bodies at once');
     case 'gone':
-      return new QuorliteError('invalid-request', 'the client left before the end of its request');
+      return new QuorliteError('invalid-request', 'the client disconnected during its request');
   }
 }

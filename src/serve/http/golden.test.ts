@@ -10,17 +10,17 @@ import { RawClient } from './raw-client.suite.ts';
 import { PLAIN_OPTIONS } from './server.suite.ts';
 
 /*
- * Each file of testdata/ is a conversation on one connection. An exchange is
+ * Each file of testdata/ lists the requests and responses of one connection, in this format:
  *
  *   === title
- *   database: what the database answers, when it is not the usual      (see `script`)
+ *   database: optional behavior of the fake database (see `script`)
  *   the request, `Content-Length: *` being filled in
  *   ---
- *   -> what the database was asked
- *   the answer, without its Date
+ *   -> the calls that the database received
+ *   the response, without its Date header
  *
- * To see what a new request gives, write it with nothing below its `---` and read the difference.
- * REWRITE=1 writes down what is answered now: commit that only when you know why it changed.
+ * To see the response to a new request, leave the part below `---` empty and read the diff.
+ * REWRITE=1 records the current responses. Commit them only if you know why they changed.
  */
 const TESTDATA = new URL('./testdata/', import.meta.url);
 

@@ -15,10 +15,10 @@ This is its HTTP API, which is rqlite's and libSQL's:
   POST /db/request     either
   POST /v2/pipeline    libSQL's protocol Hrana, also /v3/pipeline and /v3/cursor
   GET  /db/backup      the whole database: a SQLite file, or SQL with ?fmt=sql
-  POST /db/load        a file in the place of the database, or SQL to execute
-  GET  /databases      all databases; others than main are asked with ?db=NAME
-  PUT  /databases/NAME makes one; DELETE drops it
-  GET  /users          who may use the cluster; PUT /users/NAME makes one
+  POST /db/load        replaces the database with a file, or executes SQL
+  GET  /databases      lists databases; select one in any request with ?db=NAME
+  PUT  /databases/NAME creates a database; DELETE drops it
+  GET  /users          lists users; PUT /users/NAME creates a user
   GET  /status         what this node is doing
   GET  /nodes          the members of the cluster
   GET  /leader         the leader; POST hands leadership over
@@ -26,7 +26,7 @@ This is its HTTP API, which is rqlite's and libSQL's:
   POST /snapshot       compacts the log
   POST /verify         compares the content of all nodes
   GET  /readyz         whether this node can serve
-  GET  /healthz        whether this process lives
+  GET  /healthz        whether this process is running
 `;
 
 /** The landing page, and minor routes that exist for compatibility with rqlite. */

@@ -38,7 +38,7 @@ export class PlainAnswer implements StreamPort, Reader {
     for (let at = 0; at + 1 < fields.length; at += 2) {
       const value = fields[at + 1] ?? '';
       // A line break in a value would allow header or response injection.
-      assert(VALUE.test(value), () => `A character that no header may have in ${value}`);
+      assert(VALUE.test(value), () => `Invalid character in the header value ${value}`);
       head += `${fields[at]}: ${value}\r\n`;
     }
     head += `Date: ${httpDate()}\r\n`;
@@ -65,7 +65,7 @@ export class PlainAnswer implements StreamPort, Reader {
   }
 
   stream(): never {
-    throw new Error('Cannot send a stream: its route is frequent');
+    throw new Error('Cannot stream a response on a route marked isFrequent');
   }
 
   get closed(): boolean {

@@ -7,8 +7,8 @@ import type { Answers } from './response.ts';
 
 const INDEX = `Profiles, for the developer tools of Chrome:
 
-  GET /debug/pprof/profile?seconds=30   what the processor does, as .cpuprofile
-  GET /debug/pprof/heap                 what is in memory, as .heapsnapshot; it stops the node
+  GET /debug/pprof/profile?seconds=30   CPU profile, as .cpuprofile
+  GET /debug/pprof/heap                 heap snapshot, as .heapsnapshot; it pauses the node
 `;
 
 const contentType = 'application/json';

@@ -126,7 +126,7 @@ export class Turns {
   begin(socket: Socket): void {
     const connection = this.#connections.get(socket);
     if (connection === undefined) return;
-    assert(connection.current === null, () => 'A request begins before the one before it ended');
+    assert(connection.current === null, () => 'The previous request has not finished');
     connection.current = ARRIVING;
   }
 

@@ -7,8 +7,7 @@ import type { Answers } from './response.ts';
 /** Maximum body size. It is enough for a user with rights on a thousand tables. */
 const USER_BYTES_MAX = 65_536;
 
-const POSSIBLE =
-  'there are PUT, POST and DELETE /users/NAME, and POST and DELETE /users/NAME/tokens/TOKEN';
+const POSSIBLE = 'use PUT, POST or DELETE /users/NAME, or POST or DELETE /users/NAME/tokens/TOKEN';
 
 /** `/users` (quorlite extension): manages users and their tokens. */
 export function userRoutes(

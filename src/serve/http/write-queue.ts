@@ -206,7 +206,7 @@ export class WriteQueue {
         const error = QuorliteError.from(cause, 'sql');
         if (error.code === 'already-done') return [];
         if (FINAL.has(error.code)) return work.statements.map(() => messageOf(error));
-        this.#logger.warn?.('Queued writes have to wait', { reason: messageOf(error) });
+        this.#logger.warn?.('Queued writes failed; retrying', { reason: messageOf(error) });
         await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
       }
     }

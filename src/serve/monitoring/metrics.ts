@@ -29,7 +29,7 @@ export interface MonitoringSources {
 /** Builds the `/metrics` response. docs/monitoring.md must list the same metrics. */
 export function metricsText(sources: MonitoringSources): string {
   const out = new Exposition();
-  out.gauge('quorlite_build_info', 'Always 1; the labels say what runs.', [
+  out.gauge('quorlite_build_info', 'Always 1; the labels hold the versions.', [
     [{ version: sources.version, node: process.version }, 1],
   ]);
   writeServer(out, sources);
@@ -56,20 +56,20 @@ function writeServer(out: Exposition, { requests, server }: MonitoringSources): 
   );
   out.counter(
     'quorlite_http_errors_total',
-    'Answers that were errors, by status and by the code in X-QUORLITE-ERROR.',
+    'Error responses, by status and by the code in X-QUORLITE-ERROR.',
     requests.errors.map(({ status, code, count }) => [{ status, code }, count] as const),
   );
   out.gauge('quorlite_http_connections', 'Open connections of clients.', connections);
   out.counter(
     'quorlite_http_connections_refused_total',
-    'Connections that were closed at once, because there were too many.',
+    'Connections rejected because of the connection limit.',
     requests.connectionsRefused,
   );
-  out.gauge('quorlite_http_requests_in_flight', 'Requests that the databases work on.', inFlight);
-  out.gauge('quorlite_http_body_bytes', 'Long request bodies in memory.', bodyBytes);
+  out.gauge('quorlite_http_requests_in_flight', 'Database requests in progress.', inFlight);
+  out.gauge('quorlite_http_body_bytes', 'Large request bodies in memory.', bodyBytes);
   out.gauge(
     'quorlite_http_untaken_answer_bytes',
-    'Long answers that clients have not taken yet.',
+    'Large responses that clients have not read yet.',
     untakenBytes,
   );
 }
@@ -86,13 +86,13 @@ function writeNode(out: Exposition, node: NodeReport): void {
   );
   out.histogram(
     'quorlite_commit_duration_seconds',
-    'From the place of an entry in the log of the leader until it is committed and applied.',
+    'Time from appending an entry on the leader until it is committed and applied.',
     [[{}, measures.commits]],
   );
   out.histogram('quorlite_journal_sync_duration_seconds', 'Syncs of the journal.', [
     [{}, node.syncs],
   ]);
-  out.gauge('quorlite_journal_bytes', 'Files of the journal.', node.journalBytes);
+  out.gauge('quorlite_journal_bytes', 'Size of the journal files.', node.journalBytes);
   out.gauge('quorlite_disk_free_bytes', 'Free space for the data directory.', node.diskFreeBytes);
   out.gauge(
     'quorlite_disk_low',
@@ -124,15 +124,15 @@ function writeCluster(out: Exposition, node: NodeReport): void {
     'Other nodes that this one is connected to.',
     node.connected,
   );
-  out.gauge('quorlite_calls_waiting', 'Questions to other nodes without an answer.', node.calls);
+  out.gauge('quorlite_calls_waiting', 'Pending requests to other nodes.', node.calls);
   out.counter(
     'quorlite_snapshots_sent_total',
-    'Copies of a database that another node took from this one.',
+    'Database snapshots sent to other nodes.',
     measures.copiesSent,
   );
   out.counter(
     'quorlite_snapshots_installed_total',
-    'Copies of a database that this node took from another one.',
+    'Database snapshots installed from other nodes.',
     measures.copiesInstalled,
   );
   out.counter(
@@ -173,7 +173,7 @@ function writeDatabases(out: Exposition, databases: readonly DatabaseReport[]): 
     ['log_bytes', 'Log in memory.', 'logBytes'],
     [
       'writes_waiting',
-      'Writes that are executed, or wait for that or for other nodes.',
+      'Writes that are queued, executing, or waiting for replication.',
       'writesWaiting',
     ],
     ['requests_waiting', 'Requests that wait for a leader or for an entry.', 'requestsWaiting'],
@@ -187,17 +187,17 @@ function writeDatabases(out: Exposition, databases: readonly DatabaseReport[]): 
   }
   out.counter(
     'quorlite_raft_elections_total',
-    'Elections in which this node stood.',
+    'Elections in which this node was a candidate.',
     each(({ elections }) => elections),
   );
   out.counter(
     'quorlite_raft_leader_changes_total',
-    'Times that a node began to lead.',
+    'Leader changes seen by this node.',
     each(({ leaderChanges }) => leaderChanges),
   );
   out.gauge(
     'quorlite_replication_lag_entries',
-    'Entries that a member does not have yet; only the leader says so.',
+    'Entries that a member does not have yet; reported only by the leader.',
     databases.flatMap(({ name, behind }) =>
       behind.map(({ member, entries }) => [{ database: name, member }, entries] as const),
     ),
@@ -224,9 +224,9 @@ function writeProcess(out: Exposition, { process: measures }: MonitoringSources)
   out.counter('process_cpu_seconds_total', 'Processor time.', (user + system) / 1e6);
   out.gauge('process_resident_memory_bytes', 'Resident memory.', rss);
   out.gauge('process_start_time_seconds', 'When the process began.', performance.timeOrigin / 1000);
-  out.gauge('nodejs_heap_size_total_bytes', 'Heap of JavaScript.', heapTotal);
-  out.gauge('nodejs_heap_size_used_bytes', 'What is used of it.', heapUsed);
-  out.gauge('nodejs_external_memory_bytes', 'Memory of objects outside of it.', external);
+  out.gauge('nodejs_heap_size_total_bytes', 'Total JavaScript heap size.', heapTotal);
+  out.gauge('nodejs_heap_size_used_bytes', 'JavaScript heap in use.', heapUsed);
+  out.gauge('nodejs_external_memory_bytes', 'Memory outside the JavaScript heap.', external);
   out.histogram(
     'nodejs_eventloop_delay_seconds',
     'How late timers are, checked every 100 ms; up to 2 s when idle.',
@@ -234,7 +234,7 @@ function writeProcess(out: Exposition, { process: measures }: MonitoringSources)
   );
   out.counter(
     'nodejs_eventloop_active_seconds_total',
-    'Time in which the event loop did not wait.',
+    'Time that the event loop was busy.',
     performance.eventLoopUtilization().active / 1000,
   );
   out.histogram(
