@@ -6,7 +6,7 @@ import { checkSettings, DEFAULT_SETTINGS } from './database-settings.ts';
 test('checkSettings() accepts partial settings, and 0 for numeric ones', () => {
   assert.deepEqual(checkSettings({ maxBytes: 65_536 }), { maxBytes: 65_536 });
   const names = Object.keys(DEFAULT_SETTINGS).filter(
-    (name) => !/^(?:changes|shardLeader|sinks)$/.test(name),
+    (name) => !/^(?:changes|shardLeader|sinks|protocol|chain)$/.test(name),
   );
   const none = Object.fromEntries(names.map((name) => [name, 0]));
   for (const given of [{}, none, { changes: true }, DEFAULT_SETTINGS])
