@@ -55,11 +55,11 @@ export interface TransactionChanges {
 const WAIT_MS = 5000;
 
 /** The subscription fails if no node responds for this long. */
-const PATIENCE_MS = 60_000;
+const RETRY_TIMEOUT_MS = 60_000;
 const RETRY_MS = 200;
 
 /** Transient errors, after which a retry can succeed. */
-const PASSING: ReadonlySet<string> = new Set([
+const TRANSIENT: ReadonlySet<string> = new Set([
   'no-leader',
   'not-ready',
   'overloaded',
@@ -94,7 +94,7 @@ async function nextPart(
   after: number | null,
   signal: AbortSignal | null,
 ): Promise<HistoryPart | null> {
-  const deadline = performance.now() + PATIENCE_MS;
+  const deadline = performance.now() + RETRY_TIMEOUT_MS;
   const isOver = (): boolean => signal?.aborted === true;
   for (;;) {
     if (isOver()) return null;
@@ -102,8 +102,8 @@ async function nextPart(
       return await port.changes({ after, timeoutMs: WAIT_MS, signal });
     } catch (error) {
       if (isOver()) return null;
-      const isPassing = error instanceof QuorliteError && PASSING.has(error.code);
-      if (!isPassing || performance.now() > deadline) throw error;
+      const isTransient = error instanceof QuorliteError && TRANSIENT.has(error.code);
+      if (!isTransient || performance.now() > deadline) throw error;
       await delay(RETRY_MS);
     }
   }

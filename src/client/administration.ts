@@ -65,12 +65,12 @@ export class Administration {
   /** Compacts the node's log, keeping `trailing` entries, or the configured number if null. */
   async snapshot(trailing: number | null): Promise<void> {
     const target = trailing === null ? '/snapshot' : `/snapshot?trailing_logs=${trailing}`;
-    await this.#ask({ method: 'POST', target, isPatient: true });
+    await this.#ask({ method: 'POST', target, usesFullTimeout: true });
   }
 
   /** Removes the node's old snapshots and returns how many were removed. */
   async reap(): Promise<Reaped> {
-    const task = { method: 'POST', target: '/reap', isPatient: true } as const;
+    const task = { method: 'POST', target: '/reap', usesFullTimeout: true } as const;
     return (await this.#ask(task)) as Reaped;
   }
 
@@ -83,7 +83,7 @@ export class Administration {
   /** Compares the content of all nodes at one index of the log. */
   async verify({ full = false, timeoutMs = TIMEOUT_MS }: VerifyOptions): Promise<Verification> {
     const target = `/verify?timeout=${timeoutMs}ms${full ? '&full' : ''}`;
-    const document = await this.#ask({ method: 'POST', target, timeoutMs, isPatient: true });
+    const document = await this.#ask({ method: 'POST', target, timeoutMs, usesFullTimeout: true });
     const { index, nodes } = document as VerificationDocument;
     return { index, nodes: nodes.map(({ api_addr: url, ...node }) => ({ ...node, url })) };
   }

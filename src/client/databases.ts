@@ -19,9 +19,9 @@ export function databasesOf(send: Send): Databases {
     // This route ignores keys. The key only makes `send` report `unknown-outcome` if a retry fails
     // after a lost response.
     const key = randomUUID();
-    const isPatient = action.startsWith('/fork');
-    const timeoutMs = isPatient ? COPY_MS : CHANGE_MS;
-    await send({ method, target, body, signal: null, timeoutMs, key, isPatient });
+    const usesFullTimeout = action.startsWith('/fork');
+    const timeoutMs = usesFullTimeout ? COPY_MS : CHANGE_MS;
+    await send({ method, target, body, signal: null, timeoutMs, key, usesFullTimeout });
   };
   return {
     list: async () => {
@@ -64,6 +64,6 @@ export async function upload(
     }
   };
   const task = { method: 'POST', target, body: body(), key: randomUUID() } as const;
-  const asked = { ...task, signal: broken.signal, timeoutMs: COPY_MS, isPatient: true };
+  const asked = { ...task, signal: broken.signal, timeoutMs: COPY_MS, usesFullTimeout: true };
   return (await send(asked)).text;
 }

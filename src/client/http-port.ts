@@ -117,7 +117,7 @@ export class HttpPort implements Port, AsyncDisposable {
   async *stream(question: Question): AsyncGenerator<Outcome, void, undefined> {
     const level = question.level === 'none' ? 'none' : 'linearizable';
     const task = taskOf({ ...question, level }, '/v3/cursor', cursorOf(question));
-    const { stream } = await this.#send({ ...task, isPatient: true, streams: true });
+    const { stream } = await this.#send({ ...task, usesFullTimeout: true, streams: true });
     const reader = new CursorReader(question.bigints);
     const destroy = (): void => {
       stream?.destroy();
@@ -144,7 +144,7 @@ export class HttpPort implements Port, AsyncDisposable {
     const { stream, index } = await this.#send({
       ...task,
       timeoutMs: vacuum ? Math.max(timeoutMs, VACUUM_MS) : timeoutMs,
-      isPatient: true,
+      usesFullTimeout: true,
       streams: true,
     });
     if (stream !== null && signal !== null) addAbortSignal(signal, stream);
@@ -182,7 +182,7 @@ export class HttpPort implements Port, AsyncDisposable {
     const beginsRead = more.key === undefined && mayStayOpen && transaction === null;
     const task = taskOf(question, '/v3/pipeline', pipelineOf(question, beginsRead));
     // Only one node can continue an open transaction, but a commit can be retried on any node.
-    const { text, index } = await this.#send({ ...task, ...more, isPatient: mayStayOpen });
+    const { text, index } = await this.#send({ ...task, ...more, usesFullTimeout: mayStayOpen });
     if (index > this.index) this.index = index;
     const { outcomes, baton } = readPipeline(text, bigints);
     return { outcomes: beginsRead ? outcomes.slice(1) : outcomes, index, transaction: baton };

@@ -33,7 +33,7 @@ export interface Task {
   readonly key?: string;
   readonly headers?: Readonly<Record<string, string>>;
   /** Wait the full timeout for a slow node instead of trying another one. */
-  readonly isPatient?: boolean;
+  readonly usesFullTimeout?: boolean;
   readonly streams?: boolean;
 }
 
@@ -110,7 +110,7 @@ export class Sender {
       const endpoint = this.#endpoints.pick(performance.now());
       const outcome = await this.#exchange(endpoint, task, { deadline, tries });
       task.signal?.throwIfAborted();
-      const error = this.#judge(outcome, endpoint.url);
+      const error = this.#classify(outcome, endpoint.url);
       if (error === null) return outcome as Answer;
       const isLost = outcome.kind === 'lost' || error.code === 'unknown-outcome';
       if (isLost && task.key !== undefined) doubt = unknown(error);
@@ -146,7 +146,7 @@ export class Sender {
     { deadline, tries }: { readonly deadline: number; readonly tries: number },
   ): Promise<ExchangeOutcome> {
     const leftMs = Math.max(1, deadline - performance.now());
-    const { key, headers, isPatient = false, streams = false } = task;
+    const { key, headers, usesFullTimeout = false, streams = false } = task;
     return this.#connections.exchange(url, {
       ...task,
       headers: {
@@ -155,13 +155,13 @@ export class Sender {
         ...(key === undefined ? undefined : { 'Idempotency-Key': key }),
       },
       streams,
-      timeoutMs: Math.min(leftMs + ANSWER_MS, isPatient ? Infinity : SILENCE_MS * tries),
+      timeoutMs: Math.min(leftMs + ANSWER_MS, usesFullTimeout ? Infinity : SILENCE_MS * tries),
       connectTimeoutMs: Math.min(leftMs, this.#options.connectTimeoutMs),
     });
   }
 
   /** Returns the error of an attempt, or null on success, and updates which node to use next. */
-  #judge(outcome: ExchangeOutcome, url: URL): QuorliteError | null {
+  #classify(outcome: ExchangeOutcome, url: URL): QuorliteError | null {
     const now = performance.now();
     if (outcome.kind !== 'answered') {
       this.#endpoints.pass(url, now);

@@ -11,7 +11,7 @@ import { makeServer } from '../grpc/listener.ts';
 import { limitCalls } from '../serve/grpc/limits.ts';
 import { type ResqliteRequest, resqliteServices } from '../serve/grpc/resqlite.ts';
 import { NotLeaderError } from '../serve/grpc/status.ts';
-import { BodyRoom } from '../serve/http/body-room.ts';
+import { BodyBudget } from '../serve/http/body-budget.ts';
 import { replaceFile } from '../storage/replace-file.ts';
 import { MachineWithFunctions } from './functions.ts';
 import { KEY_METADATA, MEMBERS_METADATA, REMOVE_COMMAND } from './protocol.ts';
@@ -46,8 +46,8 @@ export async function startServer(options: ServerOptions): Promise<Server> {
   );
   const limited = limitCalls({
     callsMax: CALLS_MAX,
-    arriving: new BodyRoom(BUFFERED_BYTES_MAX),
-    untaken: new BodyRoom(BUFFERED_BYTES_MAX),
+    arriving: new BodyBudget(BUFFERED_BYTES_MAX),
+    untaken: new BodyBudget(BUFFERED_BYTES_MAX),
   });
   const injector = makeServer({ services, interceptors: [limited] }).createConnectionInjector(
     ServerCredentials.createInsecure(),

@@ -8,7 +8,7 @@ import { parseUser } from '../access/user.ts';
 import { Users } from '../access/users.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { Reply } from '../db/request.ts';
-import { UNCOUNTED_BYTES } from './http/body-room.ts';
+import { UNCOUNTED_BYTES } from './http/body-budget.ts';
 import { databasesOf, FakeDatabase, replyOf } from './http/fake-database.suite.ts';
 import { RawClient } from './http/raw-client.suite.ts';
 import { PLAIN_OPTIONS, post, setUp } from './http/server.suite.ts';

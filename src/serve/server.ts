@@ -15,7 +15,7 @@ import { Gate, type GateOptions } from './gate.ts';
 import { hranaRoutes } from './hrana/routes.ts';
 import { HranaSockets, isWebSocket } from './hrana/sockets.ts';
 import { backupRoutes } from './http/backup-routes.ts';
-import { BodyRoom, UNCOUNTED_BYTES } from './http/body-room.ts';
+import { BodyBudget, UNCOUNTED_BYTES } from './http/body-budget.ts';
 import { BodyReader } from './http/body.ts';
 import { answerClientError, endWith } from './http/client-error.ts';
 import { clusterRoutes, type ServerStatus } from './http/cluster-routes.ts';
@@ -101,7 +101,7 @@ export class HttpServer {
   readonly #queues: WriteQueues;
   readonly #router: Router;
   readonly #turns: Turns;
-  readonly #room: BodyRoom;
+  readonly #budget: BodyBudget;
   readonly #bodies: BodyReader;
   readonly #plain: PlainConnections;
   readonly #measures = new RequestMeasures();
@@ -122,8 +122,8 @@ export class HttpServer {
     this.#options = options;
     this.#answers = answers;
     this.#turns = new Turns(limits.pipelinedMax);
-    this.#room = new BodyRoom(limits.bodyBytesTotalMax);
-    this.#bodies = new BodyReader(limits.bodyBytesMax, this.#room);
+    this.#budget = new BodyBudget(limits.bodyBytesTotalMax);
+    this.#bodies = new BodyReader(limits.bodyBytesMax, this.#budget);
     this.#queues = new WriteQueues(options.writeQueue, logger);
     const inFlight = new InFlight(limits.inFlightMax);
     const gate = new Gate(options);
@@ -153,7 +153,7 @@ export class HttpServer {
       turns,
       logger,
       limits,
-      room: this.#room,
+      budget: this.#budget,
       measures,
     });
     this.#server = this.#createServer(sockets);
@@ -264,7 +264,7 @@ export class HttpServer {
     const plain = new PlainConnections({
       limits: this.#options.limits,
       turns: this.#turns,
-      room: this.#room,
+      budget: this.#budget,
       // Unverified clients' large bodies take Node's path, which authenticates before reading.
       takes: ({ target, sender, bodyBytes }) =>
         this.#router.find(target.path)?.isFrequent === true &&
@@ -369,7 +369,7 @@ export class HttpServer {
       server: () => ({
         connections: this.#turns.connections,
         inFlight: this.inFlight.count,
-        bodyBytes: this.#room.bytes,
+        bodyBytes: this.#budget.bytes,
         untakenBytes: this.#answers.untakenBytes,
       }),
       node: () => databases.report(),

@@ -28,7 +28,7 @@ export interface Followed {
 }
 
 /** One batch of changes for a subscriber. */
-export interface News {
+export interface ChangeBatch {
   readonly transactions: readonly ChangedTransaction[];
   /** The resume position to send if there are no transactions. Null keeps the previous one. */
   readonly id: string | null;
@@ -68,7 +68,7 @@ export class Follower {
    *
    * @throws {QuorliteError} `not-kept`, `unauthorized`
    */
-  async next(timeoutMs: number = KEEP_ALIVE_MS): Promise<News | null> {
+  async next(timeoutMs: number = KEEP_ALIVE_MS): Promise<ChangeBatch | null> {
     const { database, name, access } = this.#followed;
     if (this.#reader.isGone) return null;
     const request = { after: this.#after, timeoutMs, reader: this.#reader };

@@ -8,7 +8,7 @@ import { parsePosition } from '../../changes/transactions.ts';
 import type { Gate } from '../gate.ts';
 import type { Handler, Route } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
-import { checkReadsAll, Follower, KEEP_ALIVE_MS, type News } from './follower.ts';
+import { checkReadsAll, Follower, KEEP_ALIVE_MS, type ChangeBatch } from './follower.ts';
 import { liveJson, LiveResult } from './live.ts';
 
 /** How long a client should wait before it reconnects. */
@@ -118,16 +118,17 @@ function errorEvent(cause: unknown): string {
   return `event: error\ndata: ${JSON.stringify({ code, error: messageOf(cause) })}\n\n`;
 }
 
-async function* eventsOf(follower: Follower, first: News | null): AsyncGenerator<string> {
+async function* eventsOf(follower: Follower, first: ChangeBatch | null): AsyncGenerator<string> {
   yield `retry: ${RETRY_MS}\n\n`;
   try {
-    for (let news = first; news !== null; news = await follower.next()) {
-      for (const transaction of news.transactions) {
+    for (let batch = first; batch !== null; batch = await follower.next()) {
+      for (const transaction of batch.transactions) {
         const id = transaction.id === null ? '' : `id: ${transaction.id}\n`;
         yield `${id}data: ${transactionJson(transaction)}\n\n`;
       }
       // A message without `data` fires no event, but its `id` updates the resume position.
-      if (news.transactions.length === 0) yield news.id === null ? ':\n\n' : `id: ${news.id}\n\n`;
+      if (batch.transactions.length === 0)
+        yield batch.id === null ? ':\n\n' : `id: ${batch.id}\n\n`;
     }
   } catch (cause) {
     yield errorEvent(cause);

@@ -13,7 +13,7 @@ import { refuse } from '../http/error.ts';
 import { MAIN, namespaceIn, parseTarget, senderOf } from '../http/exchange.ts';
 import { parseParameters } from '../http/parameters.ts';
 import { namespaceOf } from '../http/router.ts';
-import { checkReadsAll, Follower, type News } from './follower.ts';
+import { checkReadsAll, Follower, type ChangeBatch } from './follower.ts';
 
 /** Messages from clients are ignored, so the limit is small. */
 const MESSAGE_BYTES_MAX = 1024;
@@ -80,7 +80,7 @@ export class ChangeSockets {
     return new Follower({ database, name, since, tables, access });
   }
 
-  async #run(client: WebSocket, follower: Follower, first: News | null): Promise<void> {
+  async #run(client: WebSocket, follower: Follower, first: ChangeBatch | null): Promise<void> {
     const { followers } = this.#options;
     followers.add(follower);
     client.on('close', () => {
@@ -89,10 +89,10 @@ export class ChangeSockets {
     // The WebSocket closes itself after an error.
     client.on('error', () => {});
     try {
-      for (let news = first; news !== null; news = await follower.next()) {
-        for (const transaction of news.transactions)
+      for (let batch = first; batch !== null; batch = await follower.next()) {
+        for (const transaction of batch.transactions)
           await send(client, transactionJson(transaction));
-        if (news.transactions.length === 0) client.ping();
+        if (batch.transactions.length === 0) client.ping();
       }
       client.close(GOING_AWAY);
     } catch (cause) {

@@ -5,14 +5,14 @@ import { after, test } from 'node:test';
 
 import { silentLogger } from '../../base/logger.ts';
 import { listenGrpc } from '../../grpc/listener.ts';
-import { BodyRoom } from '../http/body-room.ts';
+import { BodyBudget } from '../http/body-budget.ts';
 import { limitCalls } from './limits.ts';
 import { statementOf } from './messages.ts';
 import { resqliteServices } from './resqlite.ts';
 
 const REFLECTION = '/grpc.reflection.v1.ServerReflection/ServerReflectionInfo';
 
-const limits = { callsMax: 10, arriving: new BodyRoom(1e8), untaken: new BodyRoom(1e8) };
+const limits = { callsMax: 10, arriving: new BodyBudget(1e8), untaken: new BodyBudget(1e8) };
 const listener = await listenGrpc('127.0.0.1:0', {
   services: resqliteServices(() => Promise.resolve([]), silentLogger),
   interceptors: [limitCalls(limits)],

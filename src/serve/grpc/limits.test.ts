@@ -6,11 +6,15 @@ import { setImmediate as turn } from 'node:timers/promises';
 
 import { silentLogger } from '../../base/logger.ts';
 import { listenGrpc } from '../../grpc/listener.ts';
-import { BodyRoom } from '../http/body-room.ts';
+import { BodyBudget } from '../http/body-budget.ts';
 import { limitCalls } from './limits.ts';
 import { resqliteServices } from './resqlite.ts';
 
-const limits = { callsMax: 2, arriving: new BodyRoom(500_000), untaken: new BodyRoom(1_500_000) };
+const limits = {
+  callsMax: 2,
+  arriving: new BodyBudget(500_000),
+  untaken: new BodyBudget(1_500_000),
+};
 const listener = await listenGrpc('127.0.0.1:0', {
   services: resqliteServices(() => Promise.resolve([['x'.repeat(1_000_000)]]), silentLogger),
   interceptors: [limitCalls(limits)],

@@ -10,7 +10,7 @@ import { ServerInterceptingCall, type ServerInterceptor, status } from '@grpc/gr
 
 import { QuorliteError } from '../../base/errors.ts';
 import { silentLogger } from '../../base/logger.ts';
-import { ArrivingBody, type BodyRoom } from '../http/body-room.ts';
+import { ArrivingBody, type BodyBudget } from '../http/body-budget.ts';
 import { limitDecoding } from './decoding.ts';
 import { statusOf } from './status.ts';
 
@@ -19,9 +19,9 @@ export interface CallLimits {
   /** For each service, so that calls which need no rights cannot keep the others out. */
   readonly callsMax: number;
   /** For messages that have not arrived completely. */
-  readonly arriving: BodyRoom;
+  readonly arriving: BodyBudget;
   /** For responses that clients have not taken. */
-  readonly untaken: BodyRoom;
+  readonly untaken: BodyBudget;
 }
 
 interface BaseCall {

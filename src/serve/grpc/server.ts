@@ -12,7 +12,7 @@ import type { Databases } from '../../db/databases.ts';
 import { type GrpcListener, type GrpcListenerOptions, listenGrpc } from '../../grpc/listener.ts';
 import type { TlsAcceptor } from '../../tls/acceptor.ts';
 import { Gate, type GateOptions } from '../gate.ts';
-import { BodyRoom } from '../http/body-room.ts';
+import { BodyBudget } from '../http/body-budget.ts';
 import type { HttpLimits } from '../http/limits.ts';
 import { InFlight } from '../in-flight.ts';
 import { checkMayUse, databaseIn, senderOf, type ServiceParts } from './call.ts';
@@ -62,8 +62,8 @@ export async function startGrpcServer(
   const names = services.map(({ name }) => name);
   const limited = limitCalls({
     callsMax: CALLS_MAX,
-    arriving: new BodyRoom(limits.bodyBytesTotalMax),
-    untaken: new BodyRoom(limits.untakenBytesMax),
+    arriving: new BodyBudget(limits.bodyBytesTotalMax),
+    untaken: new BodyBudget(limits.untakenBytesMax),
   });
   const listener = await listenGrpc(address, {
     services: [...services, healthService(parts, users, names)],

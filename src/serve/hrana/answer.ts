@@ -58,23 +58,26 @@ async function carryOut(
   mayStayOpen: boolean,
 ): Promise<Answer> {
   const { type } = request;
-  const wish = { mayStayOpen };
+  const options = { mayStayOpen };
   switch (type) {
     case 'execute': {
-      const results = await stream.run(readStatement(request['stmt'], texts), wish);
+      const results = await stream.run(readStatement(request['stmt'], texts), options);
       return resultOf(type, results);
     }
     case 'batch':
-      return batchAnswer(await stream.run(readBatch(request['batch'], texts), wish));
+      return batchAnswer(await stream.run(readBatch(request['batch'], texts), options));
     case 'sequence': {
       const statements = [{ sql: texts.of(request), positional: [], named: [] }];
-      const results = await stream.run({ statements, wantsRows: false }, wish);
+      const results = await stream.run({ statements, wantsRows: false }, options);
       return results[0]?.kind === 'error' ? resultOf(type, results) : done(type);
     }
     case 'describe': {
       const statements = [{ sql: oneStatement(texts.of(request)), positional: [], named: [] }];
       const kind = 'describe';
-      return resultOf(type, await stream.run({ statements, wantsRows: false }, { ...wish, kind }));
+      return resultOf(
+        type,
+        await stream.run({ statements, wantsRows: false }, { ...options, kind }),
+      );
     }
     case 'store_sql':
     case 'close_sql':

@@ -10,7 +10,7 @@ import type { Database } from '../../db/database.ts';
 import type { Databases } from '../../db/databases.ts';
 import { findDatabase } from '../find-database.ts';
 import { checkPermissions, type Gate } from '../gate.ts';
-import { ArrivingBody, type BodyRoom, UNCOUNTED_BYTES } from '../http/body-room.ts';
+import { ArrivingBody, type BodyBudget, UNCOUNTED_BYTES } from '../http/body-budget.ts';
 import { endWith } from '../http/client-error.ts';
 import { refuse } from '../http/error.ts';
 import { MAIN, namespaceIn, parseTarget, senderOf } from '../http/exchange.ts';
@@ -35,7 +35,7 @@ export interface HranaSocketsOptions {
   readonly logger: Logger;
   readonly limits: HttpLimits;
   /** The memory budget for incoming messages. */
-  readonly room: BodyRoom;
+  readonly budget: BodyBudget;
   readonly measures: RequestMeasures;
 }
 
@@ -119,11 +119,11 @@ export class HranaSockets {
     let { authorization } = sender;
     /** Permissions as of the last login. Streams check the current ones for each request. */
     let known = first;
-    const isWelcome = (): boolean => mayAsk(known, name);
+    const isAuthorized = (): boolean => mayAsk(known, name);
     const { gate, answers, inFlight, limits, logger, turns } = this.#options;
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
     this.#server.handleUpgrade(request, socket, head, (client) => {
-      this.#countArriving(socket, client, isWelcome);
+      this.#countArriving(socket, client, isAuthorized);
       const level = String(request.headers['x-quorlite-level'] ?? '');
       void new HranaSocket({
         socket: client,
@@ -141,7 +141,7 @@ export class HranaSockets {
           known = access instanceof Promise ? await access : access;
         },
         checkAccess: () => {
-          if (!isWelcome()) checkPermissions(known, ['query'], name);
+          if (!isAuthorized()) checkPermissions(known, ['query'], name);
         },
         makeStream: (reader) => {
           if (database instanceof QuorliteError) throw database;
@@ -183,32 +183,32 @@ export class HranaSockets {
    * Charges partly received messages to the memory budget for request bodies. An unauthorized
    * client that sends a large message is disconnected.
    */
-  #countArriving(socket: Socket, client: WebSocket, isWelcome: () => boolean): void {
-    const { room } = this.#options;
+  #countArriving(socket: Socket, client: WebSocket, isAuthorized: () => boolean): void {
+    const { budget } = this.#options;
     const message = this.#bodyOf(client);
     const release = (): void => {
-      room.release(message);
+      budget.release(message);
     };
     socket.on('data', (chunk: Buffer) => {
       const isLong = message.bytes + chunk.length > UNCOUNTED_BYTES;
-      if ((isLong && !isWelcome()) || !room.hold(message, chunk.length)) message.giveUp();
+      if ((isLong && !isAuthorized()) || !budget.hold(message, chunk.length)) message.giveUp();
     });
     client.on('message', release).on('close', release);
   }
 
   /** Charges a pending request to the memory budget until the returned function is called. */
   #hold(client: WebSocket, bytes: number): () => void {
-    const { room } = this.#options;
+    const { budget } = this.#options;
     const request = this.#bodyOf(client);
-    if (!room.hold(request, bytes)) request.giveUp();
+    if (!budget.hold(request, bytes)) request.giveUp();
     return () => {
-      room.release(request);
+      budget.release(request);
     };
   }
 
   #bodyOf(client: WebSocket): ArrivingBody {
     const body: ArrivingBody = new ArrivingBody(() => {
-      this.#options.room.release(body);
+      this.#options.budget.release(body);
       client.terminate();
     });
     return body;

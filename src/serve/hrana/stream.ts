@@ -55,7 +55,7 @@ export function readsOf(
 }
 
 /** Options for running a batch. */
-export interface Wish {
+export interface RunOptions {
   /** Whether the client may continue a transaction that the batch leaves open. */
   readonly mayStayOpen: boolean;
   /** The result format. Use `typed` with `ask`, and decode the results with `readTyped`. */
@@ -63,7 +63,7 @@ export interface Wish {
 }
 
 /** A batch with the client's table rights. `rights` is absent if access is unrestricted. */
-interface JudgedBatch extends Batch {
+interface AuthorizedBatch extends Batch {
   readonly rights?: TableRights;
 }
 
@@ -103,12 +103,12 @@ export class Stream {
    * @throws {QuorliteError} if the database rejects the batch. In a transaction this also closes
    *   the stream, so that later statements do not run outside the transaction
    */
-  async run(batch: Batch, wish: Wish): Promise<readonly HranaResult[]> {
-    return readHranaResults((await this.ask(batch, wish)).body);
+  async run(batch: Batch, options: RunOptions): Promise<readonly HranaResult[]> {
+    return readHranaResults((await this.ask(batch, options)).body);
   }
 
   /** The same as `run`, with the results still encoded. */
-  async ask(batch: Batch, wish: Wish): Promise<Reply> {
+  async ask(batch: Batch, options: RunOptions): Promise<Reply> {
     if (this.#isClosed) throw new HranaError('STREAM_CLOSED', 'The stream is closed');
     const statements = batch.statements.map(withoutConcurrent);
     this.#number++;
@@ -117,12 +117,17 @@ export class Stream {
       const access = await ask();
       // A read-only user's batches run as reads: writes fail, but transactions still work.
       const mayWrite = access.permits('execute', name);
-      const isRead = !mayWrite || this.#isRead(statements, wish, access.rightsOn(name, 'execute'));
+      const isRead =
+        !mayWrite || this.#isRead(statements, options, access.rightsOn(name, 'execute'));
       checkPermissions(access, [isRead ? 'query' : 'execute'], name);
       const rights = access.rightsOn(name, isRead ? 'query' : 'execute');
-      const judged = { ...batch, statements, ...(rights === undefined ? undefined : { rights }) };
+      const authorized = {
+        ...batch,
+        statements,
+        ...(rights === undefined ? undefined : { rights }),
+      };
       return await this.#options.inFlight.run(() =>
-        isRead ? this.#query(judged, wish) : this.#execute(judged, wish),
+        isRead ? this.#query(authorized, options) : this.#execute(authorized, options),
       );
     } catch (cause) {
       const isOpen = this.#transaction !== null;
@@ -143,7 +148,7 @@ export class Stream {
 
   #isRead(
     statements: readonly Statement[],
-    { kind }: Wish,
+    { kind }: RunOptions,
     rights: TableRights | undefined,
   ): boolean {
     if (this.#transaction !== null) return this.#transaction.isReadOnly;
@@ -152,25 +157,27 @@ export class Stream {
     return inside !== null && this.#options.database.onlyReads(inside, rights);
   }
 
-  async #query(batch: JudgedBatch, wish: Wish): Promise<Reply> {
+  async #query(batch: AuthorizedBatch, options: RunOptions): Promise<Reply> {
     const wasOpen = this.#transaction !== null;
     const { statements, isOpen } =
-      wish.kind === 'describe' ? { ...batch, isOpen: wasOpen } : asRead(batch.statements, wasOpen);
+      options.kind === 'describe'
+        ? { ...batch, isOpen: wasOpen }
+        : asRead(batch.statements, wasOpen);
     const reply = await this.#options.database.query({
       ...this.#options.read,
-      ...this.#goOn(isOpen && wish.mayStayOpen),
-      work: workOf({ ...batch, statements }, wish),
+      ...this.#transactionFields(isOpen && options.mayStayOpen),
+      work: workOf({ ...batch, statements }, options),
     });
     this.#keep(reply, true);
     return reply;
   }
 
-  async #execute(batch: JudgedBatch, wish: Wish): Promise<Reply> {
+  async #execute(batch: AuthorizedBatch, options: RunOptions): Promise<Reply> {
     const { database, read, key, transaction } = this.#options;
-    const work = workOf(batch, wish);
+    const work = workOf(batch, options);
     const part = { number: this.#number, transaction: transaction?.name ?? '' };
     const reply = await database.execute({
-      ...this.#goOn(wish.mayStayOpen),
+      ...this.#transactionFields(options.mayStayOpen),
       ...(key === null ? undefined : { key: requestKey(key, work, part) }),
       work,
       timeoutMs: read.timeoutMs,
@@ -182,7 +189,7 @@ export class Stream {
     return reply;
   }
 
-  #goOn(mayStayOpen: boolean): Pick<ReadRequest, 'transaction' | 'mayStayOpen'> {
+  #transactionFields(mayStayOpen: boolean): Pick<ReadRequest, 'transaction' | 'mayStayOpen'> {
     const transaction = this.#transaction?.name;
     return {
       ...(transaction === undefined ? undefined : { transaction }),
@@ -197,8 +204,8 @@ export class Stream {
 }
 
 function workOf(
-  { statements, wantsRows: rows, isAtomic = false, rights }: JudgedBatch,
-  { kind }: Wish,
+  { statements, wantsRows: rows, isAtomic = false, rights }: AuthorizedBatch,
+  { kind }: RunOptions,
 ): ReadRequest['work'] {
   const hrana = kind === 'cursor' ? 'hrana-cursor' : 'hrana';
   const protocol = kind === 'typed' ? kind : hrana;

@@ -1,17 +1,17 @@
 import type { IncomingMessage } from 'node:http';
 
-import { ArrivingBody, type BodyRoom } from './body-room.ts';
+import { ArrivingBody, type BodyBudget } from './body-budget.ts';
 import { answerLate } from './client-error.ts';
 
 /** The result of reading a body. `gone` means that the client disconnected before its end. */
 export type BodyOutcome =
   | { readonly kind: 'body'; readonly bytes: Buffer }
   | { readonly kind: 'too-large'; readonly bytesMax: number }
-  | { readonly kind: 'crowded' }
+  | { readonly kind: 'overloaded' }
   | { readonly kind: 'gone' };
 
 const GONE: BodyOutcome = { kind: 'gone' };
-const CROWDED: BodyOutcome = { kind: 'crowded' };
+const OVERLOADED: BodyOutcome = { kind: 'overloaded' };
 
 /**
  * Reads request bodies within limits.
@@ -22,24 +22,24 @@ const CROWDED: BodyOutcome = { kind: 'crowded' };
  */
 export class BodyReader {
   readonly #bytesMax: number;
-  readonly #room: BodyRoom;
+  readonly #budget: BodyBudget;
 
   /** `bytesMax` is the size limit for one body. */
-  constructor(bytesMax: number, room: BodyRoom) {
+  constructor(bytesMax: number, budget: BodyBudget) {
     this.#bytesMax = bytesMax;
-    this.#room = room;
+    this.#budget = budget;
   }
 
   /** Reads a body and calls `then` once. The memory stays reserved until `then` returns. */
   read(request: IncomingMessage, then: (outcome: BodyOutcome) => void): void {
-    new Reading({ request, room: this.#room, bytesMax: this.#bytesMax, done: then }).start();
+    new Reading({ request, budget: this.#budget, bytesMax: this.#bytesMax, done: then }).start();
   }
 }
 
 /** The state of reading one request body. */
 class Reading {
   readonly #request: IncomingMessage;
-  readonly #room: BodyRoom;
+  readonly #budget: BodyBudget;
   readonly #bytesMax: number;
   readonly #done: (outcome: BodyOutcome) => void;
   readonly #chunks: Buffer[] = [];
@@ -52,12 +52,12 @@ class Reading {
 
   constructor(options: {
     readonly request: IncomingMessage;
-    readonly room: BodyRoom;
+    readonly budget: BodyBudget;
     readonly bytesMax: number;
     readonly done: (outcome: BodyOutcome) => void;
   }) {
     this.#request = options.request;
-    this.#room = options.room;
+    this.#budget = options.budget;
     this.#bytesMax = options.bytesMax;
     this.#done = options.done;
   }
@@ -86,17 +86,17 @@ class Reading {
       if (this.#discarded > 2 * this.#bytesMax) this.#request.destroy();
     } else if (this.#body.bytes + chunk.length > this.#bytesMax) {
       this.#settle({ kind: 'too-large', bytesMax: this.#bytesMax });
-    } else if (this.#room.hold(this.#body, chunk.length)) {
+    } else if (this.#budget.hold(this.#body, chunk.length)) {
       this.#chunks.push(chunk);
     } else {
-      this.#settle(CROWDED);
+      this.#settle(OVERLOADED);
     }
   }
 
   #giveUp(): void {
     this.#state = 'dropping';
     this.#chunks.length = 0;
-    this.#room.release(this.#body);
+    this.#budget.release(this.#body);
     answerLate(this.#request.socket);
   }
 
@@ -107,7 +107,7 @@ class Reading {
     try {
       this.#done(outcome);
     } finally {
-      this.#room.release(this.#body);
+      this.#budget.release(this.#body);
     }
   }
 }

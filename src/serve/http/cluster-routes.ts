@@ -31,7 +31,7 @@ export interface ClusterRoutesOptions {
 }
 
 /** A zero timeout lists nodes without contacting them, so a hung node cannot delay `/status`. */
-const ASKING_NOBODY = 0;
+const NO_PROBE_MS = 0;
 
 const NO_LEADER = { status: 503, text: 'leader not found', code: 'no-leader' } as const;
 
@@ -90,7 +90,7 @@ function stepdownHandler({ answers }: ClusterRoutesOptions): Handler {
 
 /** @throws {QuorliteError} `invalid-request` if leadership cannot be transferred to node `id` */
 async function checkSuccessor(database: Database, id: string): Promise<void> {
-  const node = (await database.nodes(ASKING_NOBODY)).find((member) => member.id === id);
+  const node = (await database.nodes(NO_PROBE_MS)).find((member) => member.id === id);
   let reason: string;
   if (node === undefined) reason = 'is not a member of the cluster';
   else if (node.leader) reason = 'is the leader already';
@@ -140,7 +140,7 @@ function snapshotHandler({ answers }: ClusterRoutesOptions): Handler {
 /** `GET /status` */
 function statusHandler({ answers, logger, server }: ClusterRoutesOptions): Handler {
   return async ({ response, parameters, database }) => {
-    const nodes = await database.nodes(ASKING_NOBODY).catch((error: unknown) => {
+    const nodes = await database.nodes(NO_PROBE_MS).catch((error: unknown) => {
       // A status without the list of nodes is better than none while there is no leader.
       logger.debug?.('Cannot ask the nodes for /status', { error });
       return [];

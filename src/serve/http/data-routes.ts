@@ -55,7 +55,7 @@ export class DataRoutes {
         }
         const reply = await this.#options.inFlight.run(() => this.#ask(kind, exchange, statements));
         // Only a read's result may be discarded, because the client can safely retry a read.
-        if (kind === 'query' && !this.#options.answers.hasRoom(reply.body.length)) {
+        if (kind === 'query' && !this.#options.answers.hasSpace(reply.body.length)) {
           const text = 'too many large responses are waiting to be sent, try again later';
           throw new QuorliteError('overloaded', text);
         }

@@ -140,9 +140,9 @@ export async function bodyOf({ readBody }: Pick<Exchange, 'readBody'>): Promise<
  */
 export function turnFor(bytes: number): Promise<void> | null {
   if (bytes < LONG_BODY_BYTES) return null;
-  const isCrowded = waitingBytes + bytes > DEFAULT_HTTP_LIMITS.bodyBytesTotalMax;
+  const isOverloaded = waitingBytes + bytes > DEFAULT_HTTP_LIMITS.bodyBytesTotalMax;
   // A single waiting body is always accepted: the configured size limit may exceed this total.
-  if (isCrowded && waitingBytes > 0) throw bodyError({ kind: 'crowded' });
+  if (isOverloaded && waitingBytes > 0) throw bodyError({ kind: 'overloaded' });
   waitingBytes += bytes;
   lastTurn = lastTurn.then(async () => {
     await new Promise((resolve) => setImmediate(resolve));
@@ -159,7 +159,7 @@ export function bodyError(outcome: Exclude<BodyOutcome, { kind: 'body' }>): Quor
         'too-large',
         `the request body is larger than ${outcome.bytesMax} bytes, the limit of this node`,
       );
-    case 'crowded':
+    case 'overloaded':
       return new QuorliteError('overloaded', 'too many request bodies at once');
     case 'gone':
       return new QuorliteError('invalid-request', 'the client disconnected during its request');

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
 
-import { ArrivingBody, UNCOUNTED_BYTES } from './body-room.ts';
+import { ArrivingBody, UNCOUNTED_BYTES } from './body-budget.ts';
 import { joined } from './body.ts';
 import { answerLate } from './client-error.ts';
 import { PlainAnswer } from './plain-answer.ts';
@@ -86,7 +86,7 @@ export class PlainConnection {
 
   readonly #onData = (chunk: Buffer): void => {
     if (this.#gathering !== null) this.#gather(this.#gathering, chunk);
-    else if (this.#answering || this.#socket.writableNeedDrain) this.#putOff(chunk);
+    else if (this.#answering || this.#socket.writableNeedDrain) this.#defer(chunk);
     else this.#begin(chunk);
   };
 
@@ -95,14 +95,14 @@ export class PlainConnection {
    * because it sends some responses immediately (417, or 400 without Host), out of order. When the
    * buffer is full, reading pauses, and a disconnect then goes unnoticed.
    */
-  #putOff(chunk: Buffer): void {
+  #defer(chunk: Buffer): void {
     this.#unread.push(chunk);
     this.#unreadBytes += chunk.length;
     if (this.#unreadBytes > UNCOUNTED_BYTES) this.#socket.pause();
   }
 
   /** Processes the buffered data once the previous response has been sent. */
-  readonly #goOn = (): void => {
+  readonly #resume = (): void => {
     if (this.#gone || this.#answering || this.#socket.writableNeedDrain) return;
     if (this.#unread.length === 0) return;
     const unread = joined(this.#unread);
@@ -124,11 +124,11 @@ export class PlainConnection {
     const bytes = head.headBytes + head.bodyBytes;
     const chunk = piece.subarray(0, bytes);
     const body = new ArrivingBody(this.#giveUp);
-    if (!this.#options.room.hold(body, chunk.length - head.headBytes)) {
+    if (!this.#options.budget.hold(body, chunk.length - head.headBytes)) {
       this.#handOver(piece);
       return;
     }
-    if (piece.length > bytes) this.#putOff(piece.subarray(bytes));
+    if (piece.length > bytes) this.#defer(piece.subarray(bytes));
     this.#isNew = false;
     const gathering: Gathering = { head, chunks: [chunk], body };
     this.#gathering = gathering;
@@ -141,12 +141,12 @@ export class PlainConnection {
   #gather(gathering: Gathering, piece: Buffer): void {
     const { head, chunks, body } = gathering;
     const chunk = piece.subarray(0, head.bodyBytes - body.bytes);
-    if (!this.#options.room.hold(body, chunk.length)) {
+    if (!this.#options.budget.hold(body, chunk.length)) {
       this.#options.turns.leave(this.#socket);
       this.#handOver(Buffer.concat([...chunks, piece]));
       return;
     }
-    if (piece.length > chunk.length) this.#putOff(piece.subarray(chunk.length));
+    if (piece.length > chunk.length) this.#defer(piece.subarray(chunk.length));
     chunks.push(chunk);
     if (body.bytes === head.bodyBytes) this.#answer(gathering);
   }
@@ -175,7 +175,7 @@ export class PlainConnection {
         pieces: () => Readable.from([whole.subarray(head.headBytes)]),
       });
     } finally {
-      this.#options.room.release(gathering.body);
+      this.#options.budget.release(gathering.body);
     }
   }
 
@@ -190,7 +190,7 @@ export class PlainConnection {
         this.#sinceMs = performance.now();
         if (!keepsAlive || this.#isDone) this.#finish();
         else if (this.#socket.writableNeedDrain) this.#waitForReader();
-        else if (this.#unread.length > 0) process.nextTick(this.#goOn);
+        else if (this.#unread.length > 0) process.nextTick(this.#resume);
         this.#options.turns.leave(this.#socket);
       },
     });
@@ -208,7 +208,7 @@ export class PlainConnection {
       socket.off('timeout', giveUp);
       socket.setTimeout(0);
       this.#sinceMs = performance.now();
-      this.#goOn();
+      this.#resume();
     });
   }
 
@@ -253,7 +253,7 @@ export class PlainConnection {
     this.#socket.off('data', this.#onData);
     this.#socket.off('end', this.#onEnd);
     this.#socket.off('close', this.#onClose);
-    if (this.#gathering !== null) this.#options.room.release(this.#gathering.body);
+    if (this.#gathering !== null) this.#options.budget.release(this.#gathering.body);
     this.#gathering = null;
     this.#options.onGone();
   }

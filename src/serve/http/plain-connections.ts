@@ -6,7 +6,7 @@
 
 import type { Socket } from 'node:net';
 
-import type { BodyRoom } from './body-room.ts';
+import type { BodyBudget } from './body-budget.ts';
 import type { Exchange } from './exchange.ts';
 import type { HttpLimits } from './limits.ts';
 import { PlainConnection } from './plain-connection.ts';
@@ -17,7 +17,7 @@ import type { Turns } from './turns.ts';
 export interface PlainConnectionsOptions {
   readonly limits: HttpLimits;
   readonly turns: Turns;
-  readonly room: BodyRoom;
+  readonly budget: BodyBudget;
   /** Returns whether the fast path should handle the request with this head. */
   readonly takes: (head: PlainHead) => boolean;
   readonly handle: (exchange: Exchange) => void;

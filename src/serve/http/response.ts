@@ -105,8 +105,8 @@ export class Answers {
   }
 
   /** Returns whether a response of this size can be buffered. May disconnect slow clients. */
-  hasRoom(bytes: number): boolean {
-    return bytes <= ONE_WRITE_BYTES_MAX || this.#untaken.makeRoom(bytes);
+  hasSpace(bytes: number): boolean {
+    return bytes <= ONE_WRITE_BYTES_MAX || this.#untaken.freeSpace(bytes);
   }
 
   /**

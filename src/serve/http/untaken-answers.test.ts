@@ -34,9 +34,9 @@ test('UntakenAnswers evicts only clients that are too slow', (t) => {
   pass(4000);
   const fast = new RecordedAnswer();
   untaken.add(fast, 4 * MEBIBYTE);
-  assert.equal(untaken.makeRoom(MEBIBYTE), false);
+  assert.equal(untaken.freeSpace(MEBIBYTE), false);
   pass(4000);
-  assert.equal(untaken.makeRoom(MEBIBYTE), true);
+  assert.equal(untaken.freeSpace(MEBIBYTE), true);
   assert.deepEqual([slow.closed, fast.closed], [true, false]);
   assert.equal(untaken.bytes, 4 * MEBIBYTE);
   slow.take();
@@ -55,5 +55,5 @@ test('UntakenAnswers drops the oldest responses when a new one does not fit', ()
 });
 
 test('UntakenAnswers accepts a single response of any size', () => {
-  assert.equal(new UntakenAnswers(MEBIBYTE).makeRoom(50 * MEBIBYTE), true);
+  assert.equal(new UntakenAnswers(MEBIBYTE).freeSpace(50 * MEBIBYTE), true);
 });

@@ -8,10 +8,10 @@ export const SLOW_READER_MS = 60_000;
 const GRACE_MS = 1_000;
 
 /** The response members needed to track and disconnect a slow client. */
-type Taker = Pick<AnswerPort, 'closed' | 'destroy' | 'once' | 'setTimeout'>;
+type TrackedResponse = Pick<AnswerPort, 'closed' | 'destroy' | 'once' | 'setTimeout'>;
 
 interface Untaken {
-  readonly response: Taker;
+  readonly response: TrackedResponse;
   readonly bytes: number;
   /** The time by which a client at the minimum rate would have read the whole response. */
   readonly dueMs: number;
@@ -35,24 +35,24 @@ export class UntakenAnswers {
    * Frees memory for a response by disconnecting clients that read too slowly. Returns false if the
    * response still does not fit.
    */
-  makeRoom(bytes: number): boolean {
+  freeSpace(bytes: number): boolean {
     const now = performance.now();
     for (const untaken of this.#answers) {
-      if (this.#hasRoom(bytes)) return true;
+      if (this.#hasSpace(bytes)) return true;
       if (untaken.dueMs <= now) this.#end(untaken);
     }
-    return this.#hasRoom(bytes);
+    return this.#hasSpace(bytes);
   }
 
   /**
    * Tracks a response until it is sent or its connection closes. The request has already run, so
    * its response is never rejected: if memory is short, the oldest responses are dropped instead.
    */
-  add(response: Taker, bytes: number): void {
+  add(response: TrackedResponse, bytes: number): void {
     // The client has already disconnected, so no `close` event would release the memory.
     if (response.closed) return;
     for (const oldest of this.#answers) {
-      if (this.#hasRoom(bytes)) break;
+      if (this.#hasSpace(bytes)) break;
       this.#end(oldest);
     }
     const untaken = {
@@ -69,7 +69,7 @@ export class UntakenAnswers {
     response.setTimeout(SLOW_READER_MS);
   }
 
-  #hasRoom(bytes: number): boolean {
+  #hasSpace(bytes: number): boolean {
     return this.#answers.size === 0 || this.#bytes + bytes <= this.#bytesMax;
   }
 

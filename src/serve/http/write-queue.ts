@@ -85,7 +85,7 @@ export class WriteQueue {
   readonly #rights: TableRights | undefined;
   readonly #logger: Logger;
   readonly #queue: Queued[] = [];
-  readonly #room: (() => void)[] = [];
+  readonly #spaceWaiters: (() => void)[] = [];
   #bytes = 0;
   #newest = BigInt(Date.now()) * 1_000_000n;
   #timer: NodeJS.Timeout | null = null;
@@ -122,7 +122,7 @@ export class WriteQueue {
     const mayStayOpen = statements.some(({ sql }) => BEGINS.test(sql));
     const all = mayStayOpen ? [...statements, ROLLBACK] : statements;
     const bytes = checkWork(this.#workOf(all));
-    await this.#whenRoom(bytes, timeoutMs);
+    await this.#waitForSpace(bytes, timeoutMs);
     const { promise, resolve } = Promise.withResolvers<string | null>();
     const sequenceNumber = ++this.#newest;
     this.#queue.push({ sequenceNumber, statements: all, bytes, written: resolve });
@@ -143,14 +143,14 @@ export class WriteQueue {
     this.#logger.error?.('Queued writes are lost: they could not be written in time', { requests });
   }
 
-  async #whenRoom(bytes: number, timeoutMs: number): Promise<void> {
+  async #waitForSpace(bytes: number, timeoutMs: number): Promise<void> {
     const deadline = performance.now() + timeoutMs;
     while (this.#isFull(bytes)) {
       const leftMs = deadline - performance.now();
       if (leftMs <= 0 || this.#isClosing)
         throw new QuorliteError('overloaded', 'the queue for writes is full, try again later');
       const { promise, resolve } = Promise.withResolvers<void>();
-      this.#room.push(resolve);
+      this.#spaceWaiters.push(resolve);
       const timer = setTimeout(resolve, leftMs);
       await promise;
       clearTimeout(timer);
@@ -231,7 +231,7 @@ export class WriteQueue {
       this.#status.errors += own.length;
       written(own[0] ?? null);
     }
-    for (const resolve of this.#room.splice(0)) resolve();
+    for (const resolve of this.#spaceWaiters.splice(0)) resolve();
   }
 
   #workOf(statements: readonly Statement[]): Work {

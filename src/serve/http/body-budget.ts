@@ -31,7 +31,7 @@ export class ArrivingBody {
 }
 
 /** The memory budget for request bodies that are being received and parsed. */
-export class BodyRoom {
+export class BodyBudget {
   readonly #bytesMax: number;
   #bytes = 0;
   /** The bodies that count against the budget, ordered by the time of their last progress. */
@@ -50,7 +50,7 @@ export class BodyRoom {
     const have = body.bytes + more;
     const bytes = countedOf(have) - countedOf(body.bytes);
     if (bytes > 0) {
-      if (!this.#makeRoom(bytes, body)) return false;
+      if (!this.#freeSpace(bytes, body)) return false;
       this.#bytes += bytes;
       const gained = have - body.mark.bytes;
       if (!this.#counted.has(body) || gained >= CLIENT_RATE_MIN * RATE_MS) {
@@ -70,7 +70,7 @@ export class BodyRoom {
     this.#counted.delete(body);
   }
 
-  #makeRoom(bytes: number, forBody: ArrivingBody): boolean {
+  #freeSpace(bytes: number, forBody: ArrivingBody): boolean {
     const slowMs = performance.now() - RATE_MS;
     for (const body of this.#counted) {
       if (this.#bytes + bytes <= this.#bytesMax || body.mark.ms > slowMs) break;
