@@ -15,7 +15,7 @@ function adapt(signature: string, doubles: 'imports' | 'exports', result: unknow
   return { calls, outer: exports['inner'] as (...values: unknown[]) => unknown };
 }
 
-test('assembleAdapter() gives callbacks doubles for 64-bit integers', () => {
+test('assembleAdapter() passes 64-bit integers to callbacks as doubles', () => {
   const { calls, outer } = adapt('iiij:i', 'imports', 7);
   assert.equal(outer(1, -2, 3, -(2n ** 40n)), 7);
   assert.deepEqual(calls, [[1, -2, 3, -(2 ** 40)]]);
@@ -33,7 +33,7 @@ test('assembleAdapter() takes the nearest integer when a double is out of range'
   assert.deepEqual(calls.flat(), [2n ** 63n - 1n, -(2n ** 63n), 0n, 1n]);
 });
 
-test('assembleAdapter() keeps more functions than one byte can count apart', () => {
+test('assembleAdapter() supports function indexes that need more than one byte', () => {
   const names = Array.from({ length: 150 }, (_, i) => `f${i}`);
   const adapter = assembleAdapter(
     Object.fromEntries(names.map((name) => [name, 'i:i'])),

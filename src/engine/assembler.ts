@@ -1,5 +1,5 @@
 /**
- * Makes small WebAssembly modules that pass calls on and convert 64-bit integers to doubles and
+ * Builds small WebAssembly modules that forward calls and convert 64-bit integers to doubles and
  * back on the way: JavaScript would otherwise see a BigInt, which costs an allocation per call.
  * Doubles are exact up to 2^53. The binary format: https://webassembly.github.io/spec/core/binary/.
  */

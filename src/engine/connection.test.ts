@@ -31,7 +31,7 @@ test('prepare() finds no statement in blanks and comments', () => {
   assert.deepEqual(connection.prepare(script, end), { statement: null, end: script.length });
 });
 
-test('prepare() starts anywhere, in any order of texts', () => {
+test('prepare() starts at any offset, and can alternate between texts', () => {
   const connection = openEmpty();
   const [one, other] = ['SELECT 1; SELECT 2; SELECT 3', 'SELECT 4; SELECT 5'];
   const sqlAt = (script: string, from: number) =>
@@ -56,7 +56,7 @@ test('prepare() reads a long script once', () => {
   assert.equal(count, 50_000);
 });
 
-test('prepare() throws what is wrong with a statement', () => {
+test('prepare() throws the SQLite error for an invalid statement', () => {
   const connection = openEmpty();
   assert.throws(() => connection.prepare('SELECT 1; SELEC 2', 9), {
     name: 'SqliteError',
@@ -73,7 +73,7 @@ test('exec() runs a whole script, up to the first error', () => {
   assert.deepEqual(select(connection, 'SELECT count(*) FROM t'), [[3n]]);
 });
 
-test('a connection counts what was changed', () => {
+test('a connection counts changed rows', () => {
   const connection = openEmpty();
   connection.exec(`
     CREATE TABLE t (id INTEGER PRIMARY KEY, a);
@@ -104,7 +104,7 @@ test('setLimit() sets a limit and returns the one before', () => {
   assert.throws(() => select(connection, 'SELECT zeroblob(1001)'), { code: 18 });
 });
 
-test('close() takes its statements along, and rolls back', () => {
+test('close() finalizes all statements and rolls back', () => {
   const sqlite = startSqlite();
   const connection = sqlite.open('test.db', { readOnly: false });
   connection.exec('CREATE TABLE t (a); BEGIN; INSERT INTO t VALUES (1)');
@@ -119,7 +119,7 @@ test('close() takes its statements along, and rolls back', () => {
   assert.deepEqual(select(other, 'SELECT count(*) FROM t'), [[0n]]);
 });
 
-test('hasFixedPlans and keepsViewsApart do what SQLite calls by other names', () => {
+test('hasFixedPlans and keepsViewsApart change the query plan', () => {
   const connection = openEmpty();
   connection.exec(`CREATE TABLE t(id INTEGER PRIMARY KEY, a TEXT COLLATE NOCASE, b);
     CREATE INDEX i ON t(a); CREATE VIEW v AS SELECT a, b FROM t WHERE b = 1`);

@@ -5,8 +5,8 @@ import { SourceText } from './source-text.ts';
 import { Statement } from './statement.ts';
 
 /**
- * Bits of `struct sqlite3` and where they are. This build has no function for the second one, and
- * that for the first one has all statements prepared again. `Sqlite` accepts one build only.
+ * Offsets and masks of flags in `struct sqlite3`. They are set directly, because the C API for them
+ * is missing in this build or invalidates all statements. `Sqlite` accepts only this build.
  */
 const OPTION = {
   /** SQLITE_DBCONFIG_DQS_DML, without preparing all statements anew. */
@@ -14,17 +14,17 @@ const OPTION = {
   /** SQLITE_DBCONFIG_ENABLE_QPSG. */
   fixedPlans: { at: 32, bits: 0x00800000 },
   /**
-   * Of SQLITE_TESTCTRL_OPTIMIZATIONS, which leaves optimizations out: to merge a view with the
-   * statement that uses it, and to check the statement's conditions inside of the view.
+   * Bits of SQLITE_TESTCTRL_OPTIMIZATIONS that disable two optimizations: flattening a view into
+   * the outer query, and pushing the query's conditions down into the view.
    */
   viewsApart: { at: 80, bits: 0x00001001 },
 } as const;
 
-/** One statement out of a text. */
+/** The result of preparing one statement of an SQL text. */
 export interface Prepared {
-  /** Null if there was none, only blanks and comments. */
+  /** Null if the text contained only white space and comments. */
   readonly statement: Statement | null;
-  /** The character after it, where the next one begins. */
+  /** Offset in the text where the next statement starts. */
   readonly end: number;
 }
 
@@ -36,7 +36,7 @@ export class Connection {
   readonly #statements = new Set<Statement>();
   #db: number;
 
-  /** Takes over the `sqlite3` at the address `db`. */
+  /** Takes ownership of the `sqlite3` at the address `db`. */
   constructor(instance: Instance, hooks: Hooks, db: number) {
     this.#instance = instance;
     this.#hooks = hooks;
@@ -45,7 +45,7 @@ export class Connection {
   }
 
   /**
-   * Prepares the one statement of `sql` that begins at the character `from`. A script:
+   * Prepares the one statement of `sql` that begins at the character `from`. To run a script:
    *
    *     for (let at = 0; at < sql.length; ) {
    *       const { statement, end } = connection.prepare(sql, at);
@@ -54,7 +54,7 @@ export class Connection {
    *       at = end;
    *     }
    *
-   * SQLite takes a NUL character for the end of the text.
+   * SQLite treats a NUL character as the end of the text.
    *
    * @throws {SqliteError}
    */
@@ -74,7 +74,7 @@ export class Connection {
     return { statement, end };
   }
 
-  /** Runs every statement of `sql`, which is ours and trusted. Rows are dropped. */
+  /** Runs every statement of the trusted internal `sql`, and discards result rows. */
   exec(sql: string): void {
     for (let at = 0; at < sql.length;) {
       const { statement, end } = this.prepare(sql, at);
@@ -87,14 +87,14 @@ export class Connection {
     }
   }
 
-  /** SQLite crashed: nothing works but `close`. */
+  /** Whether SQLite has crashed. Only `close` works after that. */
   get isLost(): boolean {
     return this.#instance.crashed;
   }
 
   /**
-   * Between BEGIN and COMMIT or ROLLBACK. Some errors end a transaction (a full disk, ON CONFLICT
-   * ROLLBACK), so ask after every error.
+   * True between BEGIN and COMMIT or ROLLBACK. Some errors end a transaction (a full disk, ON
+   * CONFLICT ROLLBACK), so check after every error.
    */
   get inTransaction(): boolean {
     return this.#instance.c.sqlite3_get_autocommit(this.#open()) === 0;
@@ -120,8 +120,8 @@ export class Connection {
   }
 
   /**
-   * Has `decide` judge what statements would do, while they are prepared; null lets them all. One
-   * that throws denies.
+   * Sets the authorizer that SQLite calls while preparing statements; null allows everything. An
+   * exception from `decide` denies the action.
    */
   setAuthorizer(decide: Authorizer | null): void {
     this.#hooks.setAuthorizer(this.#open(), decide);
@@ -137,15 +137,15 @@ export class Connection {
   }
 
   /**
-   * Tells `listener` of each row that statements change, in triggers and by foreign keys too; null
-   * ends that. Statements that were prepared before may tell nothing, and `CREATE TABLE … AS` never
-   * does.
+   * Calls `listener` for each changed row, including changes by triggers and foreign keys; null
+   * removes the listener. Statements prepared earlier may not report their changes, and `CREATE
+   * TABLE … AS` never does.
    */
   setChangeListener(listener: ChangeListener | null): void {
     this.#hooks.setChangeListener(this.#open(), listener);
   }
 
-  /** How much of SQLite's stack is in use: for an authorizer, which is called from deep inside. */
+  /** Bytes of SQLite's stack in use. An authorizer can use this to limit nesting. */
   get stackBytes(): number {
     return this.#instance.stackBytes;
   }
@@ -158,30 +158,28 @@ export class Connection {
     this.#setOption('fixedPlans', isWanted);
   }
 
-  /**
-   * Whether a name in double quotes that stands for nothing is a text, as it is from the beginning.
-   */
+  /** Whether a double-quoted name that matches no column is a string literal. Default true. */
   set takesDoubleQuotedTexts(isWanted: boolean) {
     this.#setOption('doubleQuotedTexts', isWanted);
   }
 
   /**
-   * Whether a view is computed by itself: a statement that is prepared while this is set checks its
-   * own conditions only on rows that the view shows. Slower, as its conditions use no index then.
+   * Whether newly prepared statements evaluate views separately, so that their conditions see only
+   * rows that the view returns. This is slower, because those conditions cannot use an index.
    */
   set keepsViewsApart(isWanted: boolean) {
     this.#setOption('viewsApart', isWanted);
   }
 
   /**
-   * Sets one of SQLite's limits and returns what it was; a negative `value` only asks. For the
-   * numbers see https://www.sqlite.org/c3ref/c_limit_attached.html.
+   * Sets one of SQLite's limits and returns the old value; a negative `value` changes nothing. For
+   * the numbers see https://www.sqlite.org/c3ref/c_limit_attached.html.
    */
   setLimit(limit: number, value: number): number {
     return this.#instance.c.sqlite3_limit(this.#open(), limit, value);
   }
 
-  /** Finalizes its statements, rolls back an open transaction and closes. Again: does nothing. */
+  /** Finalizes all statements, rolls back any open transaction and closes. Safe to call twice. */
   close(): void {
     if (this.#db === 0) return;
     for (const statement of this.#statements) statement.finalize();

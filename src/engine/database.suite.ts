@@ -30,7 +30,7 @@ export function prepare(connection: Connection, sql: string): Statement {
   return statement;
 }
 
-/** All rows that `sql` gives. */
+/** All rows that `sql` returns. */
 export function select(connection: Connection, sql: string, ...values: Value[]): Value[][] {
   const statement = prepare(connection, sql);
   statement.bind(values);
@@ -40,7 +40,7 @@ export function select(connection: Connection, sql: string, ...values: Value[]):
   return rows;
 }
 
-/** The row that the statement stands on. */
+/** Returns the statement's current row. */
 export function readRow(statement: Statement): Value[] {
   return Array.from({ length: statement.columnCount }, (_, i) => {
     const type = statement.typeOf(i);
@@ -57,7 +57,7 @@ export function readRow(statement: Statement): Value[] {
   });
 }
 
-/** Methods that a test wants instead of those of `file`, which they may call. */
+/** Returns replacements for methods of `file`. They may call the originals. */
 type Patch = (name: string | null, file: VirtualFile) => Partial<VirtualFile>;
 
 /** Files in memory, with some methods replaced. */

@@ -5,7 +5,7 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { openEmpty, select } from './database.suite.ts';
 import { SqliteError } from './errors.ts';
 
-/** What the thread gets. `signals`: whether the statement runs, and whether it has to stop. */
+/** The thread's startup data. `signals` has two flags: "running" and "must stop". */
 export interface EndlessWork {
   readonly module: WebAssembly.Module;
   readonly signals: Int32Array;

@@ -1,4 +1,4 @@
-/** Result codes that we give or ask for; see https://www.sqlite.org/rescode.html. */
+/** Result codes that we return or check; see https://www.sqlite.org/rescode.html. */
 export const RESULT = {
   ok: 0,
   error: 1,
@@ -21,7 +21,7 @@ export const RESULT = {
   ioerrShortRead: 522,
 } as const;
 
-/** What SQLite answered instead of doing what it was asked. */
+/** An error reported by SQLite, with its result code. */
 export class SqliteError extends Error {
   override readonly name = 'SqliteError';
   /** The extended result code, 1555 (SQLITE_CONSTRAINT_PRIMARYKEY) for example. */

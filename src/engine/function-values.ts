@@ -38,7 +38,7 @@ function readValue({ c, heap }: Instance, value: number): Value {
   }
 }
 
-/** @throws {SqliteError} when there is no memory for it */
+/** Sets the result of a function call. @throws {SqliteError} if out of memory */
 export function giveResult(instance: Instance, context: number, value: Value): void {
   const { c } = instance;
   if (value === null) c.sqlite3_result_null(context);
@@ -64,7 +64,7 @@ export function giveError(instance: Instance, context: number, error: SqliteErro
   c.free(address);
 }
 
-/** Copies bytes to memory that `c.free` gives back, also when there are none: 0 means NULL. */
+/** Copies bytes to the heap; release with `c.free`. Never returns 0, which would mean NULL. */
 function place(instance: Instance, bytes: Uint8Array): number {
   const address = instance.allocate(Math.max(1, bytes.length));
   instance.heap.bytes.set(bytes, address);

@@ -9,7 +9,7 @@ export interface Functions extends Int64Functions {
   free(address: number): void;
   sqlite3_malloc(bytes: number): number;
   sqlite3_initialize(): number;
-  /** Where the top of C's stack is; it grows towards 0, over the module's data at last. */
+  /** Returns the C stack pointer. The stack grows down, and overflows into the module's data. */
   emscripten_stack_get_current(): number;
   sqlite3_randomness(bytes: number, into: number): void;
   sqlite3_sourceid(): number;
@@ -50,7 +50,7 @@ export interface Functions extends Int64Functions {
   sqlite3_bind_double(statement: number, index: number, value: number): number;
   sqlite3_bind_text(...parameters: BindParameters): number;
   sqlite3_bind_blob(...parameters: BindParameters): number;
-  /** The module's own function: takes a BigInt. */
+  /** Called without the adapter, so it takes a BigInt. */
   sqlite3_bind_int64(statement: number, index: number, value: bigint): number;
 
   sqlite3_create_function_v2(...parameters: FunctionParameters): number;
@@ -59,14 +59,14 @@ export interface Functions extends Int64Functions {
   sqlite3_aggregate_context(context: number, bytes: number): number;
   sqlite3_value_type(value: number): number;
   sqlite3_value_double(value: number): number;
-  /** The module's own function: gives a BigInt. */
+  /** Called without the adapter, so it returns a BigInt. */
   sqlite3_value_int64(value: number): bigint;
   sqlite3_value_text(value: number): number;
   sqlite3_value_blob(value: number): number;
   sqlite3_value_bytes(value: number): number;
   sqlite3_result_null(context: number): void;
   sqlite3_result_double(context: number, value: number): void;
-  /** The module's own function: takes a BigInt. */
+  /** Called without the adapter, so it takes a BigInt. */
   sqlite3_result_int64(context: number, value: bigint): void;
   /** `release` -1 is SQLITE_TRANSIENT: SQLite copies the bytes at once. */
   sqlite3_result_text(context: number, address: number, bytes: number, release: -1): void;
@@ -84,15 +84,15 @@ export interface Functions extends Int64Functions {
   sqlite3_column_blob(statement: number, column: number): number;
   sqlite3_column_bytes(statement: number, column: number): number;
   sqlite3_column_value(statement: number, column: number): number;
-  /** The module's own function: gives a BigInt. */
+  /** Called without the adapter, so it returns a BigInt. */
   sqlite3_column_int64(statement: number, column: number): bigint;
-  /** The module's own function: gives a BigInt. */
+  /** Called without the adapter, so it returns a BigInt. */
   sqlite3_last_insert_rowid(db: number): bigint;
-  /** The module's own function: takes a BigInt. */
+  /** Called without the adapter, so it takes a BigInt. */
   sqlite3_set_last_insert_rowid(db: number, rowid: bigint): void;
 }
 
-/** Leaves the address of a value of the row that changes at `result`. */
+/** Stores at `result` the address of a column value of the row being changed. */
 export type GetChanged = (db: number, column: number, result: number) => number;
 
 /** `release` 0 is SQLITE_STATIC: the bytes stay where they are until the next reset. */
@@ -104,7 +104,7 @@ type BindParameters = [
   release: 0,
 ];
 
-/** `place` is what `sqlite3_user_data` gives. */
+/** `place` is the value that `sqlite3_user_data` returns. */
 type FunctionParameters = [
   ...[db: number, name: number, arity: number, flags: number, place: number],
   ...[call: number, step: 0, end: 0, destroy: 0],

@@ -1,13 +1,13 @@
 import type { Heap } from './files.ts';
 import { WASM_PAGE_BYTES } from './webassembly.ts';
 
-/** What SQLite's module asks for. Only what is touched costs memory. */
+/** The initial memory that SQLite's module requires. Untouched pages take no physical memory. */
 const INITIAL_BYTES = 8 * 1024 * 1024;
 
 /** Addresses have 32 bits, and the module itself allows no more than half of that. */
 const LIMIT_BYTES = 2 ** 31;
 
-/** The heap grows by a quarter, but by no more than this at once, bytes. */
+/** The heap grows by a quarter at a time, but by at most this many bytes. */
 const GROWTH_MAX = 64 * 1024 * 1024;
 
 /** The memory of one SQLite instance, with views of it that are renewed whenever it grows. */
@@ -20,7 +20,7 @@ export class GrowingHeap implements Heap {
   float64: Float64Array = new Float64Array();
   readonly #bytesMax: number;
 
-  /** At least 8 MiB; more than 2 GiB counts as 2 GiB. */
+  /** `bytesMax` must be at least 8 MiB; more than 2 GiB counts as 2 GiB. */
   constructor(bytesMax: number) {
     const pagesMax = Math.floor(Math.min(bytesMax, LIMIT_BYTES) / WASM_PAGE_BYTES);
     this.#bytesMax = pagesMax * WASM_PAGE_BYTES;
@@ -29,7 +29,7 @@ export class GrowingHeap implements Heap {
     this.#renewViews();
   }
 
-  /** Makes the heap `bytes` long at least. False if that is not possible; nothing changed then. */
+  /** Grows the heap to at least `bytes`. Returns false, and changes nothing, if it cannot. */
   grow(bytes: number): boolean {
     if (bytes > this.#bytesMax) return false;
     const now = this.bytes.length;
@@ -65,7 +65,7 @@ export class GrowingHeap implements Heap {
     return this.text(address, this.bytes.indexOf(0, address) - address);
   }
 
-  /** The same, but null for the address 0. */
+  /** Like `cString`, but returns null for the address 0. */
   cStringOrNull(address: number): string | null {
     return address === 0 ? null : this.cString(address);
   }

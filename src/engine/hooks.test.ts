@@ -10,7 +10,7 @@ import { loadModule } from './module.ts';
 /** SQLITE_INTERRUPT. */
 const INTERRUPTED = 9;
 
-test('setAuthorizer() judges what statements would do', () => {
+test('setAuthorizer() allows or denies the actions of statements', () => {
   const connection = openEmpty();
   connection.exec(`
     CREATE TABLE t (a, b);
@@ -64,7 +64,7 @@ test('an authorizer that throws denies, and the error has the cause', () => {
   );
 });
 
-test('setProgress() interrupts a statement, and nothing of it is done', () => {
+test('setProgress() interrupts a statement, which is rolled back', () => {
   const connection = openEmpty();
   connection.exec(`CREATE TABLE t (a); INSERT INTO t WITH RECURSIVE c (x) AS
     (SELECT 1 UNION ALL SELECT x + 1 FROM c WHERE x < 10000) SELECT x FROM c`);
@@ -93,6 +93,6 @@ test('setProgress() lets another thread interrupt within 100 ms', async () => {
     tookMs.push(performance.now() - startedMs);
   }
   await worker.terminate();
-  // The machine may be busy: the fastest counts.
+  // The machine may be busy, so only the fastest attempt counts.
   assert.ok(Math.min(...tookMs) < 100, `${tookMs.join()} ms`);
 });

@@ -2,7 +2,7 @@ import type { Instance } from './instance.ts';
 import { RowChange } from './row-change.ts';
 
 /**
- * Answers 0 (SQLITE_OK), 1 (SQLITE_DENY) or 2 (SQLITE_IGNORE) to an action code with its details;
+ * Returns 0 (SQLITE_OK), 1 (SQLITE_DENY) or 2 (SQLITE_IGNORE) for an action code with its details;
  * see https://www.sqlite.org/c3ref/c_alter_table.html.
  */
 export type Authorizer = (
@@ -15,19 +15,19 @@ export type Authorizer = (
   ]
 ) => number;
 
-/** Told of each row before it is changed, in the order of the changes. */
+/** Called for each row before it is changed, in the order of the changes. */
 export type ChangeListener = (change: RowChange) => void;
 
 const SIGNATURES = { authorize: 'iiiiii:i', progress: 'i:i', change: 'iiiiiJJ:' } as const;
 
-/** What an exception answers: SQLITE_DENY, and true for "interrupt". */
+/** Returned when a hook throws: SQLITE_DENY for the authorizer, "interrupt" for progress. */
 const REFUSE = 1;
 
 /** The callbacks that connections of one instance have set. */
 export class Hooks {
   readonly #instance: Instance;
   readonly #pointers: Record<keyof typeof SIGNATURES, number>;
-  /** By connection: its address is the argument that SQLite passes back. */
+  /** Keyed by the connection's address, which SQLite passes to the callback. */
   readonly #authorizers = new Map<number, Authorizer>();
   readonly #progress = new Map<number, () => boolean>();
   readonly #listeners = new Map<number, ChangeListener>();
@@ -49,7 +49,7 @@ export class Hooks {
         progress: (db) => ((this.#progress.get(db)?.() ?? true) ? 1 : 0),
         change: (...[, db = 0, kind = 0, database = 0, table = 0, before, after]) => {
           change.set(db, kind, database, table);
-          // They are no numbers: the signature has a `J` for them.
+          // The rowids are BigInts, because the signature declares them as `J`.
           change.rowidBefore = before as unknown as bigint;
           change.rowidAfter = after as unknown as bigint;
           this.#listeners.get(db)?.(change);

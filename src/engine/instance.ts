@@ -4,22 +4,22 @@ import { type Functions, functionsOf } from './functions.ts';
 import { GrowingHeap } from './heap.ts';
 import { systemCalls } from './system.ts';
 
-/** What C calls: it gets numbers only, that is addresses, int32, and 64-bit integers as doubles. */
+/** A function called from C. Its arguments are addresses, int32, or 64-bit integers as doubles. */
 export type Callback = (...numbers: number[]) => number;
 
-/** A running copy of SQLite's module: its heap, its functions, and what went wrong in ours. */
+/** An instance of SQLite's module: its heap, its functions, and errors from our callbacks. */
 export class Instance {
   readonly heap: GrowingHeap;
-  /** SQLite's functions. They fail from the moment when one of them crashed. */
+  /** SQLite's C functions. After a crash they throw, except those that release resources. */
   c: Functions;
-  /** Whether `value-layout.ts` is true of this build. */
+  /** Whether `value-layout.ts` matches this build. */
   valuesAreReadable = false;
-  /** Room for two addresses that a C function gives back. */
+  /** Scratch space for two output pointers of a C function. */
   readonly results: number;
   readonly #table: WebAssembly.Table;
   readonly #stackStart: number;
   #failure: Error | null = null;
-  /** What a callback threw since the last `run`. */
+  /** The first error that a callback threw since the last `run`. */
   #thrown: Error | null = null;
   #crashed = false;
   readonly #afterCrash = functionsAfterCrash(() => this.#failure);
@@ -35,17 +35,17 @@ export class Instance {
     this.results = this.allocate(8);
   }
 
-  /** How much of C's stack is in use while C calls us. It has 512 KiB, and no guard at its end. */
+  /** Bytes of the C stack in use during a callback. The stack has 512 KiB and no overflow guard. */
   get stackBytes(): number {
     return this.#stackStart - this.c.emscripten_stack_get_current();
   }
 
-  /** What a callback threw first, or the crash. */
+  /** The first error that a callback threw, or the error of a crash. */
   get failure(): Error | null {
     return this.#failure;
   }
 
-  /** SQLite stopped half way: what is in its heap means nothing any more. */
+  /** Whether SQLite was aborted in the middle of a call, which leaves its heap inconsistent. */
   get crashed(): boolean {
     return this.#crashed;
   }
@@ -55,8 +55,8 @@ export class Instance {
   }
 
   /**
-   * Calls a C function that may do anything that SQL asks for. An exception out of it is a crash:
-   * V8's stack was full, or the code is wrong.
+   * Calls a C function that may run arbitrary SQL. An exception from it counts as a crash:
+   * V8's stack overflowed, or there is a bug.
    *
    *     instance.run(instance.c.sqlite3_step, statement)
    */
@@ -69,7 +69,7 @@ export class Instance {
       return call(...parameters);
     } catch (cause) {
       if (this.#crashed) throw cause;
-      // First what needs no stack: there may be none left for the rest.
+      // Set these first: after a stack overflow, creating the error may fail too.
       this.#crashed = true;
       this.c = this.#afterCrash;
       const error = new SqliteError(RESULT.internal, `SQLite crashed: ${String(cause)}`, { cause });
@@ -79,9 +79,8 @@ export class Instance {
   }
 
   /**
-   * Makes callbacks that C can call, and returns their function pointers. An exception must not
-   * cross C code, which would stop half way: the callback answers `onThrow` then, and the error
-   * stands in `failure`.
+   * Registers callbacks for C, and returns their function pointers. An exception must not unwind C
+   * code, so a callback that throws returns `onThrow`, and the error is stored in `failure`.
    */
   addCallbacks<Name extends string>(
     signatures: Signatures & Readonly<Record<Name, string>>,
@@ -99,8 +98,8 @@ export class Instance {
   }
 
   /**
-   * The error behind the result `code` of a call for the connection `db`. Its cause is what a
-   * callback threw during `run`, if one did.
+   * Builds the error for the result `code` on the connection `db`. If a callback threw during
+   * `run`, that exception is the `cause`.
    */
   error(db: number, code: number): SqliteError {
     const message = this.heap.cString(this.c.sqlite3_errmsg(db));
@@ -108,14 +107,14 @@ export class Instance {
     return new SqliteError(code, message, cause === null ? undefined : { cause });
   }
 
-  /** Takes memory that `c.free` gives back. */
+  /** Allocates heap memory; release it with `c.free`. */
   allocate(bytes: number): number {
     const address = this.c.malloc(bytes);
     if (address === 0) throw new SqliteError(RESULT.nomem, 'out of memory');
     return address;
   }
 
-  /** Copies a text, with a zero byte at its end, to memory that `c.free` gives back. */
+  /** Copies `text` to the heap as a C string; release it with `c.free`. */
   allocateText(text: string): number {
     const bytes = Buffer.from(`${text}\0`);
     const address = this.allocate(bytes.length);
@@ -147,7 +146,7 @@ function adapterOf(signatures: Signatures): WebAssembly.Module {
   return adapter;
 }
 
-/** What gives something back is allowed after a crash, so that owners can close as usual. */
+/** Functions that release resources become no-ops after a crash, so that callers can clean up. */
 const GIVES_BACK = /free|finalize|close|reset|clear_bindings/;
 
 function functionsAfterCrash(getCrash: () => Error | null): Functions {

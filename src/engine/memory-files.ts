@@ -1,6 +1,6 @@
 import type { FileSystem, Heap, VirtualFile } from './files.ts';
 
-/** Files that lie in this process's memory: temporary ones, and databases of tests. */
+/** In-memory files, used for temporary files and for test databases. */
 export class MemoryFiles implements FileSystem {
   readonly #files = new Map<string, Content>();
 
@@ -37,7 +37,7 @@ export class MemoryFiles implements FileSystem {
   }
 }
 
-/** Bytes that grow: only the first `size` count. */
+/** A growable buffer. Only the first `size` bytes are valid. */
 class Content {
   bytes: Uint8Array<ArrayBuffer> = new Uint8Array();
   size = 0;

@@ -4,8 +4,8 @@ import { fileURLToPath } from 'node:url';
 import './webassembly.ts';
 
 /**
- * What `sqlite3_sourceid` answers in the build that this code was written for, 3.54.1. Another one
- * needs a look at its release notes, at `value-layout.ts`, `program.ts`, and at the tests.
+ * The `sqlite3_sourceid` of the supported build, 3.54.1. Before upgrading, review the release
+ * notes, `value-layout.ts`, `program.ts` and the tests.
  */
 export const SOURCE_ID =
   '2026-10-16 14:45:20 555e07ef33f69a0957d24d8e555b702464a131d6f1607f4c3c1e4551e8e6ca76';

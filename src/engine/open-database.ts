@@ -3,11 +3,11 @@ import type { Instance } from './instance.ts';
 
 /** How a database is opened. */
 export interface OpenOptions {
-  /** Nothing can change the database, which must exist. */
+  /** Opens an existing database for reading only. */
   readonly readOnly: boolean;
   /**
-   * SQL cannot damage the file, by writing to sqlite_schema or to shadow tables for example. On
-   * when missing.
+   * Prevents SQL from corrupting the file, for example by writing to sqlite_schema or to shadow
+   * tables. Default true.
    */
   readonly defensive?: boolean;
 }
@@ -44,7 +44,7 @@ export function openDatabase(instance: Instance, name: string, options: OpenOpti
   c.sqlite3_extended_result_codes(db, 1);
   c.sqlite3_limit(db, LIMIT_PATTERN, PATTERN_BYTES_MAX);
   c.sqlite3__wasm_db_config_ip(db, CONFIG_DEFENSIVE, options.defensive === false ? 0 : 1, 0);
-  // People write VALUES ("text"); SQLite's shell and node:sqlite differ on it, rqlite allows it.
+  // Allow double-quoted strings, as in VALUES ("text"), because rqlite does.
   c.sqlite3__wasm_db_config_ip(db, CONFIG_DOUBLE_QUOTED_IN_QUERIES, 1, 0);
   c.sqlite3__wasm_db_config_ip(db, CONFIG_DOUBLE_QUOTED_IN_SCHEMA, 1, 0);
   c.sqlite3__wasm_db_config_ip(db, CONFIG_TRUSTED_SCHEMA, 1, 0);

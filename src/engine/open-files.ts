@@ -29,7 +29,7 @@ const SECTOR_BYTES = 4096;
 
 /**
  * SQLITE_IOCAP_POWERSAFE_OVERWRITE and SUBPAGE_READ: SQLite does not widen its writes to sectors,
- * and reads long values past its page cache.
+ * and reads long values directly, bypassing its page cache.
  */
 const DEVICE_CHARACTERISTICS = 0x1000 | 0x8000;
 
@@ -45,7 +45,7 @@ export class OpenFiles {
   readonly #instance: Instance;
   readonly #files: (VirtualFile | undefined)[] = [];
   readonly #methods: number;
-  /** The address of that constant. */
+  /** The address of the string `HINT` in SQLite's heap. */
   readonly #hint: number;
 
   constructor(instance: Instance) {
@@ -58,7 +58,7 @@ export class OpenFiles {
     heap.int32.set([1, ...names.map((name) => pointers[name])], this.#methods >> 2);
   }
 
-  /** Makes the `sqlite3_file` at `address` stand for `file`, until SQLite closes it. */
+  /** Associates the `sqlite3_file` at `address` with `file`, until SQLite closes it. */
   open(address: number, file: VirtualFile): void {
     const free = this.#files.indexOf(undefined);
     const number = free === -1 ? this.#files.length : free;
@@ -66,7 +66,7 @@ export class OpenFiles {
     this.#instance.heap.int32.set([this.#methods, number], address >> 2);
   }
 
-  /** SQLite crashed, and will not close them. */
+  /** Closes all files after a crash, when SQLite can no longer do so. */
   closeAll(): void {
     for (const file of this.#files.splice(0)) file?.close();
   }
@@ -110,7 +110,7 @@ export class OpenFiles {
         at(address).unlock(level);
         return RESULT.ok;
       },
-      // Asked only when a journal lies beside the database.
+      // SQLite calls this only if the database has a journal file.
       xCheckReservedLock: (_address, result) => {
         heap.int32[result >> 2] = 0;
         return RESULT.ok;
@@ -126,7 +126,7 @@ export class OpenFiles {
     };
   }
 
-  /** `argument` is an array of texts: room for a message, the pragma's name, its value or null. */
+  /** `argument` points to three C strings: an output message, the name, and the value or null. */
   #onPragma(file: VirtualFile, argument: number): number {
     const { heap } = this.#instance;
     const nameAt = heap.word(argument + 4);
@@ -137,7 +137,7 @@ export class OpenFiles {
     return RESULT.error;
   }
 
-  /** A text that SQLite frees; 0, which stands for none, if there is no memory. */
+  /** Allocates a C string that SQLite will free. Returns 0 (a null pointer) if out of memory. */
   #sqliteText(text: string): number {
     const bytes = Buffer.from(`${text}\0`);
     const address = this.#instance.c.sqlite3_malloc(bytes.length);

@@ -7,7 +7,7 @@ export type Value = null | bigint | number | string | Uint8Array;
 /** Texts up to this length are assumed to take 3 bytes per character instead of being measured. */
 const SHORT_LENGTH = 256;
 
-/** A larger buffer is given back when its values are no longer needed, bytes. */
+/** A buffer larger than this is freed when its values are no longer needed. */
 const KEPT_BYTES_MAX = 64 * 1024;
 
 /**
@@ -57,12 +57,12 @@ export class Parameters {
     return RESULT.ok;
   }
 
-  /** Gives back a large buffer. Its values are NULL then. */
+  /** Frees the buffer if it is large, which sets all parameters to NULL. */
   shrink(): void {
     if (this.#capacity > KEPT_BYTES_MAX) this.#clear();
   }
 
-  /** Gives back the buffer after the statement was finalized. */
+  /** Frees the buffer after the statement was finalized. */
   free(): void {
     this.#instance.c.free(this.#buffer);
     this.#buffer = 0;
@@ -90,7 +90,7 @@ export class Parameters {
     return c.sqlite3_bind_blob(statement, index, start, value.length, 0);
   }
 
-  /** No parameter may point to a buffer that is gone. */
+  /** Clears the bindings before freeing the buffer that they point to. */
   #clear(): void {
     this.#instance.c.sqlite3_clear_bindings(this.#statement);
     this.free();
@@ -104,7 +104,7 @@ export class Parameters {
   }
 }
 
-/** Room for every text and blob, and never 0: SQLite takes the address 0 for NULL. */
+/** Buffer size for all texts and blobs. Empty ones count too: address 0 would bind NULL. */
 function bytesMax(values: readonly Value[]): number {
   let bytes = 0;
   for (const value of values) {

@@ -1,25 +1,25 @@
 /**
- * What a prepared statement is going to do, read where SQLite holds its program: in `struct Vdbe`
- * and what that points to. EXPLAIN tells the same, but takes longer than to prepare the statement.
- * It is no public interface: `Sqlite` accepts one build only, and `program.test.ts` is its test.
+ * Reads the bytecode of a prepared statement directly from `struct Vdbe`. EXPLAIN returns the same,
+ * but is slower than preparing the statement. The layout is not a public interface, so `Sqlite`
+ * accepts only one build, and `program.test.ts` verifies it.
  */
 
 import type { GrowingHeap } from './heap.ts';
 
 /** A statement's program, the expressions in the schema and the programs of triggers included. */
 export interface Program {
-  /** Instructions. */
+  /** Number of instructions. */
   readonly length: number;
-  /** The function of each instruction that calls one. */
+  /** The function name of each instruction that calls a function. */
   readonly functions: readonly string[];
-  /** The plan of each search of a virtual table, in its own letters: `M0` is a MATCH of FTS5. */
+  /** The plan string of each virtual table search; for example, `M0` is an FTS5 MATCH. */
   readonly searches: readonly string[];
 }
 
-/** Where a statement has the address of its instructions, and their number after it. */
+/** Offset of the instruction array pointer in `struct Vdbe`; the instruction count follows it. */
 const INSTRUCTIONS = 104;
 
-/** Bytes of an instruction, and where its last operand and the type of that are. */
+/** Size of an instruction, and the offsets of its last operand and of that operand's type. */
 const INSTRUCTION = { bytes: 20, type: 1, operand: 16 } as const;
 
 /** Types of the last operand. */
@@ -28,7 +28,7 @@ const TYPE = { trigger: -4, function: -8, call: -14 } as const;
 /** The instruction that begins to read a virtual table. */
 const VIRTUAL_FILTER = 6;
 
-/** Where `sqlite3_context` has its function, and that its name. */
+/** Offsets of the function in `sqlite3_context`, and of the name in that function. */
 const CALL_FUNCTION = 4;
 const FUNCTION_NAME = 32;
 
@@ -36,7 +36,7 @@ const FUNCTION_NAME = 32;
 export function readProgram(heap: GrowingHeap, address: number): Program {
   const functions: string[] = [];
   const searches: string[] = [];
-  // The programs of triggers are added on the way. They can call themselves: each is read once.
+  // Trigger programs are added during the loop. The set keeps recursive ones from being read twice.
   const places = new Set([address + INSTRUCTIONS]);
   let length = 0;
   for (const place of places) {

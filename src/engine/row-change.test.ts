@@ -14,7 +14,7 @@ function valuesOf(row: RowSource): TypedValue[] {
   return Array.from({ length: row.columnCount }, () => readTypedValue(reader, false));
 }
 
-test('a listener is told of each row with its values before and after', () => {
+test('a listener receives each changed row with its old and new values', () => {
   const connection = openEmpty();
   connection.exec(`CREATE TABLE t(id INTEGER PRIMARY KEY, a, b REAL, c AS (a), d AS (b) STORED);
     CREATE TABLE "ü"(a PRIMARY KEY, b) WITHOUT ROWID;
@@ -54,7 +54,7 @@ test('a listener is told of each row with its values before and after', () => {
     [9, 't', 7n, 7n, [7, new Uint8Array(3), null, null, null], null],
     [18, 'ü', 0n, 0n, null, [7, new Uint8Array(3)]],
   ]);
-  // Bytes of the one are characters of the other.
+  // The UTF-8 bytes of one name equal the character codes of the other.
   changesOf('CREATE TABLE "éx"(a); CREATE TABLE "Ã©x"(a)');
   const names = changesOf('INSERT INTO "Ã©x" VALUES (1); INSERT INTO "éx" VALUES (1)');
   assert.deepEqual(

@@ -16,15 +16,15 @@ const MAIN = 0x6e69616d;
 export class RowChange {
   /** One of `CHANGE`. */
   kind = 0;
-  /** Of the database itself; empty for a temporary one. */
+  /** The table name, or empty if the table is not in the main database. */
   table = '';
-  /** Not of an insertion; 0 in a table without rowids. */
+  /** The old rowid. Not valid for an insert; 0 in a table without rowids. */
   rowidBefore = 0n;
-  /** Not of a deletion; likewise. */
+  /** The new rowid. Not valid for a delete; 0 in a table without rowids. */
   rowidAfter = 0n;
-  /** Not of an insertion. Virtual generated columns have no value in either. */
+  /** The old values; not valid for an insert. Virtual generated columns never have a value. */
   readonly before: RowSource;
-  /** Not of a deletion. */
+  /** The new values; not valid for a delete. */
   readonly after: RowSource;
   readonly #instance: Instance;
   readonly #sides: readonly ChangedRow[];
@@ -39,11 +39,11 @@ export class RowChange {
     this.after = after;
   }
 
-  /** Takes over what SQLite passes to its preupdate hook; `database` and `table` are names. */
+  /** Stores the arguments of SQLite's preupdate hook; `database` and `table` point to names. */
   set(connection: number, kind: number, database: number, table: number): void {
     const { heap, c } = this.#instance;
     this.kind = kind;
-    // Names are not aligned.
+    // The name may be at an unaligned address, so `heap.word` cannot read it.
     const isMain = heap.buffer.readInt32LE(database) === MAIN;
     this.table = isMain ? this.#nameAt(table) : '';
     if (!isMain) return;
@@ -51,7 +51,7 @@ export class RowChange {
     for (const side of this.#sides) side.begin(connection, columnCount);
   }
 
-  /** Nearly always the same name as the last time: to compare it takes less than to decode it. */
+  /** Reuses the previous name if it is the same, because comparing is faster than decoding. */
   #nameAt(address: number): string {
     const { heap } = this.#instance;
     const { bytes } = heap;
@@ -59,7 +59,7 @@ export class RowChange {
     let at = 0;
     for (; at < length; at++) {
       const byte = bytes[address + at] ?? 0;
-      // Only ASCII has the same codes in both.
+      // UTF-8 bytes and UTF-16 units are comparable only for ASCII.
       if (byte !== this.#name.charCodeAt(at) || byte >= 0x80) break;
     }
     if (at < length || length === 0 || bytes[address + at] !== 0)
@@ -76,7 +76,7 @@ class ChangedRow implements RowSource {
   readonly #instance: Instance;
   readonly #get: GetChanged;
   #connection = 0;
-  /** The column asked for last, and where its value is. */
+  /** The most recently read column, and the address of its value. */
   #column = -1;
   #value = 0;
 

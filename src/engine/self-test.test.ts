@@ -16,13 +16,13 @@ function connect(): { readonly instance: Instance; readonly connection: Connecti
   return { instance, connection: new Connection(instance, new Hooks(instance), db) };
 }
 
-test('testValueLayout() finds values where this build has them', () => {
+test('testValueLayout() accepts the value layout of this build', () => {
   const { instance, connection } = connect();
   testValueLayout(instance, connection);
   assert.equal(instance.valuesAreReadable, true);
 });
 
-test('testValueLayout() notices another layout, and values are the same without it', () => {
+test('testValueLayout() detects a wrong layout, and the fallback reads the same values', () => {
   const { instance, connection } = connect();
   const { statement } = connection.prepare(VALUES);
   assert.ok(statement);

@@ -3,13 +3,13 @@ import type { Connection } from './connection.ts';
 import type { Instance } from './instance.ts';
 import type { Statement } from './statement.ts';
 
-/** Every type, both signs, more than 32 and 53 bits, texts with and without memory of their own. */
+/** Test values: every type, both signs, integers over 32 and 53 bits, static and computed texts. */
 export const VALUES = `SELECT NULL, 1, -1, 4294967296, -9007199254740993, 0.5, -1e300, '', 'text',
   'ü€', x'', x'00ff', zeroblob(3), 'a' || 'b', printf('%100d', 7), abs(-2), 1 + 0.5`;
 
 /**
- * Whether values can be read where SQLite holds them (`value-layout.ts`): if a row comes out the
- * same as through the public functions. Leaves the answer in `instance.valuesAreReadable`.
+ * Checks that reading a row directly from the heap (`value-layout.ts`) returns the same values as
+ * the public API. Stores the result in `instance.valuesAreReadable`.
  */
 export function testValueLayout(instance: Instance, connection: Connection): void {
   const { statement } = connection.prepare(VALUES);

@@ -1,6 +1,6 @@
 import type { Instance } from './instance.ts';
 
-/** A larger buffer is given back after its text, bytes. */
+/** A buffer larger than this is freed once its SQL text has been prepared. */
 const KEPT_BYTES_MAX = 64 * 1024;
 
 /**
@@ -11,7 +11,7 @@ export class SourceText {
   readonly #instance: Instance;
   #buffer = 0;
   #capacity = 0;
-  /** `#text` from the character `#from` on lies at the address `#at`; 0: nowhere. */
+  /** `#text.slice(#from)` is stored at the heap address `#at`; 0 if no text is stored. */
   #text = '';
   #from = 0;
   #at = 0;
@@ -34,7 +34,9 @@ export class SourceText {
     return this.#at;
   }
 
-  /** Goes on to `address`, where SQLite found the end of a statement, and returns its character. */
+  /**
+   * Advances to `address`, the end of a statement, and returns its character offset in the text.
+   */
   advance(address: number): number {
     const { heap } = this.#instance;
     if (heap.bytes[address] === 0) {
@@ -47,14 +49,14 @@ export class SourceText {
     return this.#from;
   }
 
-  /** Forgets the text, and gives back a large buffer. */
+  /** Discards the text, and frees the buffer if it is large. */
   release(): void {
     this.#text = '';
     this.#at = 0;
     if (this.#capacity > KEPT_BYTES_MAX) this.free();
   }
 
-  /** Gives back the buffer. */
+  /** Frees the buffer. */
   free(): void {
     this.#at = 0;
     this.#instance.c.free(this.#buffer);

@@ -12,7 +12,7 @@ function made(name: string, given: Partial<SqlFunction>): SqlFunction {
   return { name, kind: 'scalar', arity: 1, ...flags, call: unused, begin: unused, ...given };
 }
 
-/** Joins texts, and forgets the first one for a window. */
+/** An aggregate that concatenates texts; its inverse drops the first one. */
 function joined(log: string[] = []): Aggregation {
   return {
     step: ([text]) => {
@@ -24,7 +24,7 @@ function joined(log: string[] = []): Aggregation {
   };
 }
 
-test('a function gets and gives every type', () => {
+test('a function receives and returns every type', () => {
   const seen: (readonly Value[])[] = [];
   const functions = [
     made('same', {
@@ -43,7 +43,7 @@ test('a function gets and gives every type', () => {
     seen,
     values.map((value) => [value]),
   );
-  // The heap grows, and what was known of it is old.
+  // This value grows the heap, which invalidates existing views of it.
   const large = 'x'.repeat(20_000_000);
   assert.equal(select(connection, 'SELECT same(?)', large)[0]?.[0], large);
 });
@@ -54,7 +54,7 @@ test('a function with any number of arguments gets all of them', () => {
   assert.deepEqual(select(connection, 'SELECT how_many(), how_many(1, NULL, 3)'), [[0n, 3n]]);
 });
 
-test('only a deterministic function may be in an index, and a direct one not in a view', () => {
+test('indexes need deterministic functions, and views cannot use direct-only ones', () => {
   const call = (): Value => 1n;
   const functions = [
     made('pure', { call, isDeterministic: true }),
@@ -84,7 +84,7 @@ test('an aggregate has a state for each group, also without a row', () => {
   assert.throws(() => select(connection, 'SELECT joined(b) OVER () FROM t'), window);
 });
 
-test('a window function drops what leaves the frame', () => {
+test('a window function removes rows that leave the frame', () => {
   const functions = [made('joined', { kind: 'window', begin: joined })];
   const connection = openEmpty({ functions });
   connection.exec("CREATE TABLE t (b); INSERT INTO t VALUES ('x'), ('y'), ('z')");
@@ -93,7 +93,7 @@ test('a window function drops what leaves the frame', () => {
   assert.deepEqual(select(connection, 'SELECT joined(b) FROM t'), [['xyz']]);
 });
 
-test('an SqliteError is the error of the statement, and an aggregate is not asked again', () => {
+test('an SqliteError fails the statement, and the aggregate is not called again', () => {
   const call = (): never => {
     throw new SqliteError(1, 'not today: ü');
   };

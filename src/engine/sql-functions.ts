@@ -4,33 +4,33 @@ import { giveError, giveResult, readArguments } from './function-values.ts';
 import type { Callback, Instance } from './instance.ts';
 import type { Value } from './parameters.ts';
 
-/** What SQLite has to know of a function; see https://www.sqlite.org/c3ref/create_function.html. */
+/** The declaration of an SQL function; see https://www.sqlite.org/c3ref/create_function.html. */
 export interface FunctionDeclaration {
   readonly name: string;
-  /** `window`: an aggregate that can also drop values again. */
+  /** `window`: an aggregate that can also remove rows from its state. */
   readonly kind: 'scalar' | 'aggregate' | 'window';
   /** How many arguments it takes; -1: any number. */
   readonly arity: number;
   /** The same arguments always give the same result, so it may be in an index. */
   readonly isDeterministic: boolean;
-  /** Refused in views, triggers, and everything else that the schema holds. */
+  /** If true, views, triggers and other schema objects cannot use the function. */
   readonly isDirectOnly: boolean;
 }
 
-/** An aggregate function that goes through the rows of one group. */
+/** The running state of an aggregate function for one group of rows. */
 export interface Aggregation {
   readonly step: (values: readonly Value[]) => void;
-  /** Takes the oldest values out again. */
+  /** Removes the oldest row from the window. */
   readonly inverse: (values: readonly Value[]) => void;
   readonly value: () => Value;
 }
 
 /**
- * A function for SQL that is not SQLite's own. An `SqliteError` that it throws is the error of the
- * statement; anything else is a failure, as in every other callback.
+ * A user-defined SQL function. An `SqliteError` that it throws becomes the statement's error. Any
+ * other exception is stored in `Sqlite.failure`, as for every callback.
  */
 export interface SqlFunction extends FunctionDeclaration {
-  /** Calls a scalar function. An integer that it gives has 64 bits. */
+  /** Calls a scalar function. An integer result must fit in 64 bits. */
   readonly call: (values: readonly Value[]) => Value;
   /** Begins a group for an aggregate function. */
   readonly begin: () => Aggregation;
@@ -40,10 +40,10 @@ const UTF8 = 1;
 const DETERMINISTIC = 0x800;
 const DIRECT_ONLY = 0x80000;
 
-/** What SQLite is told of a failure of ours; `Instance` keeps the failure itself. */
+/** The error passed to SQLite for an unexpected exception; `Instance` stores the original. */
 const FAILURE = new SqliteError(RESULT.error, 'a function failed');
 
-/** Takes the place of a group after an error. SQLite still asks for its value. */
+/** Replaces a group's aggregation after an error, because SQLite still requests its value. */
 const FAILED: Aggregation = { step: () => {}, inverse: () => {}, value: () => null };
 
 const SIGNATURES = {
@@ -57,10 +57,10 @@ const SIGNATURES = {
 /** The functions that every connection of one instance gets. */
 export class SqlFunctions {
   readonly #instance: Instance;
-  /** Their places are what SQLite passes back. */
+  /** SQLite passes a function's index in this array back as its user data. */
   readonly #functions: readonly SqlFunction[];
   readonly #pointers: Record<keyof typeof SIGNATURES, number>;
-  /** By number, from 1 on, which stands in the memory that SQLite keeps for a group. */
+  /** Active groups by number, starting at 1. SQLite's aggregate context stores the number. */
   readonly #groups = new Map<number, Aggregation>();
   #groupsBegun = 0;
 
@@ -70,7 +70,7 @@ export class SqlFunctions {
     this.#pointers = instance.addCallbacks(SIGNATURES, this.#callbacks(), 0);
   }
 
-  /** @throws {SqliteError} when SQLite does not take one, for the length of its name for example */
+  /** @throws {SqliteError} if SQLite rejects a function, for example for too long a name */
   addTo(db: number): void {
     this.#functions.forEach((declaration, place) => {
       const code = this.#add(db, place, declaration);
@@ -132,7 +132,7 @@ export class SqlFunctions {
     });
   }
 
-  /** The group that SQLite goes through, which begins with the first question for it. */
+  /** Returns the number of the current group, and starts the group on first use. */
   #numberOf(context: number): number {
     const { c, heap } = this.#instance;
     const address = c.sqlite3_aggregate_context(context, 4);
@@ -147,10 +147,10 @@ export class SqlFunctions {
 
   #functionOf(context: number): SqlFunction {
     const place = this.#instance.c.sqlite3_user_data(context);
-    return must(this.#functions[place], () => `SQLite calls function ${place}`);
+    return must(this.#functions[place], () => `SQLite called unknown function ${place}`);
   }
 
-  /** Gives SQLite a result, or the error. */
+  /** Passes the result of `compute`, or its error, to SQLite. */
   #answer(context: number, compute: () => Value): number {
     try {
       giveResult(this.#instance, context, compute());

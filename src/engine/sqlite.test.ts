@@ -57,14 +57,14 @@ test('savepoints and ROLLBACK work with a journal in memory', () => {
   assert.deepEqual(select(connection, 'PRAGMA integrity_check'), [['ok']]);
 });
 
-test('a double-quoted word that names nothing is a text', () => {
+test('a double-quoted word that matches no column is a string', () => {
   const connection = openEmpty();
   connection.exec('CREATE TABLE t (a DEFAULT "none"); INSERT INTO t VALUES ("some")');
   connection.exec('INSERT INTO t DEFAULT VALUES; CREATE INDEX i ON t (a) WHERE a <> "all"');
   assert.deepEqual(select(connection, 'SELECT a FROM t'), [['some'], ['none']]);
 });
 
-test('FTS5, JSON, R*Tree and mathematics are there', () => {
+test('FTS5, JSON, R*Tree and math functions are available', () => {
   const connection = openEmpty();
   connection.exec(`
     CREATE VIRTUAL TABLE notes USING fts5 (text);

@@ -12,27 +12,27 @@ import { testValueLayout } from './self-test.ts';
 import { type SqlFunction, SqlFunctions } from './sql-functions.ts';
 import { registerVfs } from './vfs.ts';
 
-/** What an instance of SQLite runs on. */
+/** Options of `Sqlite`. */
 export interface SqliteOptions {
-  /** From `loadModule()`, of this thread or of another. */
+  /** The result of `loadModule()`, which may come from another thread. */
   readonly module: WebAssembly.Module;
   /**
-   * At least 8 MiB, at most 2 GiB. A statement that needs more ends with SQLITE_NOMEM, and nothing
-   * of it is done. Memory once taken is not given back before the instance goes.
+   * At least 8 MiB, at most 2 GiB. A statement that needs more fails with SQLITE_NOMEM and is
+   * rolled back. The heap never shrinks.
    */
   readonly heapBytesMax: number;
   readonly files: FileSystem;
   /** Milliseconds since 1970, for `now`. Local time is UTC. */
   readonly clock: () => number;
-  /** The machine's randomness when missing. */
+  /** Source of random bytes. Default: the operating system's. */
   readonly random?: (into: Uint8Array) => void;
-  /** Functions besides SQLite's own, in every connection. */
+  /** User-defined functions, which are added to every connection. */
   readonly functions?: readonly SqlFunction[];
   /** SQLite counts the bytes that it allocates, which `PRAGMA hard_heap_limit` needs. Slower. */
   readonly countsMemory?: boolean;
 }
 
-/** SQLITE_CONFIG_MEMSTATUS: statistics of memory, which every allocation would pay for. */
+/** SQLITE_CONFIG_MEMSTATUS: memory statistics, which slow down every allocation. */
 const CONFIG_MEMORY_STATISTICS = 9;
 
 /**
@@ -55,15 +55,14 @@ export class Sqlite {
     this.#running = start(options);
   }
 
-  /** Files get it when they are opened; it is another one after a crash. */
+  /** The heap that is passed to files when they are opened. It is replaced after a crash. */
   get heap(): Heap {
     return this.#running.instance.heap;
   }
 
   /**
-   * The first error that a method of ours (of a file, the clock, a hook) threw while SQLite called
-   * it. For SQLite that was SQLITE_IOERR, and the statement's error has it as `cause`. What was
-   * being written may be half done.
+   * The first error that a callback (a file, the clock or a hook) threw. SQLite saw SQLITE_IOERR,
+   * and the statement's error has this one as its `cause`. A write may have been left incomplete.
    */
   get failure(): Error | null {
     return this.#running.instance.failure;
@@ -74,15 +73,14 @@ export class Sqlite {
     this.#running.instance.c.sqlite3_randomness(0, 0);
   }
 
-  /** For an owner that has dealt with `failure`. */
+  /** Clears `failure` after the caller has handled it. */
   forgetFailure(): void {
     this.#running.instance.forgetFailure();
   }
 
   /**
-   * SQLite stopped half way, because a statement filled V8's stack for example. All connections are
-   * lost. `open` closes their files, in which open transactions may have left something, and starts
-   * SQLite again.
+   * Whether SQLite was aborted during a call, for example by a V8 stack overflow. All connections
+   * are then lost. `open` closes their files, which may hold uncommitted data, and restarts SQLite.
    */
   get crashed(): boolean {
     return this.#running.instance.crashed;
@@ -102,12 +100,12 @@ export class Sqlite {
   }
 }
 
-/** SQLite from its start to a crash. */
+/** The parts of `Sqlite` that are recreated after a crash. */
 interface Running {
   readonly instance: Instance;
   readonly openFiles: OpenFiles;
   readonly hooks: Hooks;
-  /** Null: there are none but SQLite's own. */
+  /** Null if there are no user-defined functions. */
   readonly functions: SqlFunctions | null;
 }
 

@@ -41,7 +41,7 @@ test('bind() and the columns of a row keep every value as it is', () => {
   assert.deepEqual(select(connection, 'SELECT value FROM t').flat(), VALUES);
 });
 
-test('bind() takes a missing value for NULL, and refuses one too many', () => {
+test('bind() binds NULL for a missing value, and rejects an extra value', () => {
   const statement = prepare(openEmpty(), 'SELECT ?, ?');
   statement.bind([1n, 'x']);
   statement.step();
@@ -89,7 +89,7 @@ test('step() throws the extended code and the message, and resets the statement'
   assert.equal(insert.step(), false);
 });
 
-test('columns are new after the schema changed', () => {
+test('columns are refreshed after a schema change', () => {
   const connection = openEmpty();
   connection.exec('CREATE TABLE t (a INTEGER); INSERT INTO t VALUES (1)');
   const statement = prepare(connection, 'SELECT * FROM t');
@@ -142,7 +142,7 @@ test('there are no values without a row', () => {
   assert.equal(statement.typeOf(0), TYPE.null);
 });
 
-test('a statement tells what it is', () => {
+test('a statement reports its SQL, its parameters and its kind', () => {
   const connection = openEmpty();
   const insert = prepare(connection, ' SELECT ?, $b, :c, @d, ?7, ?2; -- x');
   assert.equal(insert.sql, ' SELECT ?, $b, :c, @d, ?7, ?2;');
@@ -161,7 +161,7 @@ test('a statement tells what it is', () => {
   ]);
 });
 
-test('finalize() makes everything else fail', () => {
+test('a statement cannot be used after finalize()', () => {
   const connection = openEmpty();
   const statement = prepare(connection, "SELECT 'x'");
   statement.step();

@@ -8,9 +8,9 @@ import { FLAG, TYPE_OF_FLAGS, VALUE } from './value-layout.ts';
 /** A column of a result. */
 export interface Column {
   readonly name: string;
-  /** As declared in the table; null for an expression. */
+  /** The type as declared in the table; null for an expression. */
   readonly type: string | null;
-  /** Where it comes from; null for an expression. */
+  /** The source table; null for an expression. */
   readonly table: string | null;
 }
 
@@ -18,36 +18,37 @@ export interface Column {
 const STATUS_REPREPARED = 5;
 const STATUS_MEMORY_USED = 99;
 
-/** Where `struct Vdbe` has what an error undoes, and that it undoes nothing. See `program.ts`. */
+/** Offset of `errorAction` in `struct Vdbe`, and its value for FAIL. See `program.ts`. */
 const ERROR_ACTION = 148;
 const FAIL = 3;
 
-/** Where it has the bit `usesStmtJournal`. */
+/** Location of the bit `usesStmtJournal` in `struct Vdbe`. */
 const STATEMENT_JOURNAL = { byte: 152, bit: 0x20 } as const;
 
 /**
- * A prepared statement and the row that it stands on. Made by `Connection.prepare`:
+ * A prepared statement and its current row. Created by `Connection.prepare`:
  *
  *     statement.bind([7n]);
  *     while (statement.step()) total += statement.integer(0);
  *     statement.reset();
  *
- * Values are there from a `step` that returned true to the next call of `step` or `reset`.
+ * Values are valid from a `step` that returned true to the next call of `step` or `reset`.
  */
 export class Statement implements RowSource {
   /**
-   * It changes no file by itself. So BEGIN, PRAGMA and ATTACH may be too; EXPLAIN is what the
-   * explained statement is. See https://www.sqlite.org/c3ref/stmt_readonly.html.
+   * Whether the statement writes to no file directly. This can be true for BEGIN, PRAGMA and
+   * ATTACH; EXPLAIN has the value of the explained statement. See
+   * https://www.sqlite.org/c3ref/stmt_readonly.html.
    */
   readonly isReadOnly: boolean;
   readonly isExplain: boolean;
-  /** With their prefix, `:id` for example; null for `?`. */
+  /** Parameter names with their prefix, `:id` for example; null for `?`. */
   readonly parameterNames: readonly (string | null)[];
-  /** A change of the schema can change it, in the first `step` of an execution. */
+  /** May change during the first `step` of an execution, if the schema has changed. */
   columnCount: number;
   /**
-   * After an error: what it had changed before stays, by ON CONFLICT FAIL or RAISE(FAIL), or in a
-   * transaction because SQLite expected no error and kept no statement journal.
+   * After an error: whether the statement's earlier changes were kept. That happens with ON
+   * CONFLICT FAIL or RAISE(FAIL), and in a transaction if SQLite kept no statement journal.
    */
   hasKeptChanges = false;
   start = 0;
@@ -57,13 +58,13 @@ export class Statement implements RowSource {
   readonly #parameters: Parameters;
   readonly #onFinalized: () => void;
   #address: number;
-  /** Where the row's values are (`value-layout.ts`); 0 when only the public functions tell. */
+  /** Address of the row's values (`value-layout.ts`); 0 if the public API must be used. */
   #values = 0;
   #columns: readonly Column[] | null = null;
   /** How often SQLite had prepared the statement again when `#columns` were read. */
   #columnsOf = 0;
 
-  /** Takes over the `sqlite3_stmt` at `address`; `onFinalized` is called once. */
+  /** Takes ownership of the `sqlite3_stmt` at `address`; `onFinalized` is called once. */
   constructor(
     instance: Instance,
     { db, address }: { readonly db: number; readonly address: number },
@@ -81,12 +82,12 @@ export class Statement implements RowSource {
     this.columnCount = c.sqlite3_column_count(address);
   }
 
-  /** Its part of the text, from the end of the statement before. */
+  /** This statement's SQL, starting at the end of the previous statement. */
   get sql(): string {
     return this.#instance.heap.cString(this.#instance.c.sqlite3_sql(this.#open()));
   }
 
-  /** Read them after the first `step` of an execution, as `columnCount`. */
+  /** The result columns. Like `columnCount`, read them after the first `step` of an execution. */
   get columns(): readonly Column[] {
     const { c, heap } = this.#instance;
     const address = this.#open();
@@ -102,17 +103,17 @@ export class Statement implements RowSource {
     return this.#columns;
   }
 
-  /** What it is going to do. Read it before the first `step`, which changes it. */
+  /** A summary of the bytecode. Read it before the first `step`, which modifies the bytecode. */
   get program(): Program {
     return readProgram(this.#instance.heap, this.#open());
   }
 
-  /** An execution has begun and is not over. False while `step` prepares the statement again. */
+  /** Whether an execution is in progress. False while `step` re-prepares the statement. */
   get isRunning(): boolean {
     return this.#instance.c.sqlite3_stmt_busy(this.#open()) !== 0;
   }
 
-  /** About what it costs in SQLite's heap, for caches. (`bytes` is the heap itself.) */
+  /** Approximate heap memory that this statement uses, for sizing caches. */
   get heapBytes(): number {
     const { c } = this.#instance;
     const used = c.sqlite3_stmt_status(this.#open(), STATUS_MEMORY_USED, 0);
@@ -120,8 +121,8 @@ export class Statement implements RowSource {
   }
 
   /**
-   * Gives the parameters their values, by position; those without a value are NULL. Before the
-   * first `step` or after `reset`; `reset` forgets large values.
+   * Binds values by position; parameters without a value are NULL. Call it before the
+   * first `step` or after `reset`; `reset` clears large values.
    *
    * A number is a REAL, a bigint an INTEGER. Texts are stored whole, but most functions of SQLite
    * see them end at a NUL character; lone surrogates become U+FFFD.
@@ -135,7 +136,7 @@ export class Statement implements RowSource {
   }
 
   /**
-   * Goes on to the next row: true if there is one, false if the execution is complete.
+   * Advances to the next row: true if there is one, false if the execution is complete.
    *
    * @throws {SqliteError} and the statement is reset
    */
@@ -170,7 +171,7 @@ export class Statement implements RowSource {
     this.#parameters.shrink();
   }
 
-  /** Frees it. Again: does nothing. Everything else fails from now on. */
+  /** Frees the statement, which cannot be used afterwards. Safe to call twice. */
   finalize(): void {
     if (this.#address === 0) return;
     this.#instance.c.sqlite3_finalize(this.#address);

@@ -1,6 +1,6 @@
 import type { GrowingHeap } from './heap.ts';
 
-/** What a system call that does not exist here answers: ENOSYS, in the module's C library. */
+/** Return value of unimplemented system calls: ENOSYS in the module's C library. */
 const NO_SUCH_CALL = -52;
 
 const DAY_MS = 86_400_000;

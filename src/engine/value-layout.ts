@@ -6,7 +6,7 @@
 
 import { TYPE } from '../result/row-source.ts';
 
-/** Bytes of one value, and where its parts begin. An INTEGER or REAL is at 0. */
+/** Size of one value, and the offsets of its fields. An INTEGER or REAL is at offset 0. */
 export const VALUE = { bytes: 40, address: 8, length: 12, flags: 16 } as const;
 
 /** Bits of the flags. */
@@ -18,11 +18,11 @@ export const FLAG = {
   blob: 0x10,
   /** A REAL held as an integer. */
   wholeReal: 0x20,
-  /** The value goes on with zeros that are not in memory yet. */
+  /** The blob has trailing zeros that are not allocated yet. */
   zeros: 0x400,
 } as const;
 
-/** One of `TYPE` by the lowest six flags. Several may be set: a number can have its text along. */
+/** Maps the lowest six flag bits to a `TYPE`. Several may be set: a number can cache its text. */
 export const TYPE_OF_FLAGS: Uint8Array = Uint8Array.from({ length: 64 }, (_, flags) => {
   if ((flags & FLAG.null) !== 0) return TYPE.null;
   if ((flags & FLAG.integer) !== 0) return TYPE.integer;

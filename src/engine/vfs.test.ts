@@ -6,7 +6,7 @@ import { openEmpty, PatchedFiles, select, startSqlite } from './database.suite.t
 import { MemoryFiles } from './memory-files.ts';
 import type { Sqlite } from './sqlite.ts';
 
-/** 16 MB. */
+/** A query that returns 16 MB of rows. */
 const LONG_ROWS = `WITH RECURSIVE c (x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c WHERE x < 8000)
   SELECT x, hex(randomblob(1000)) AS text FROM c`;
 
@@ -15,7 +15,7 @@ function reopen(sqlite: Sqlite, connection: Connection): Connection {
   return sqlite.open('test.db', { readOnly: false });
 }
 
-test('an exception in a file ends the statement, and nothing of it is done', () => {
+test('an exception in a file fails the statement, which is rolled back', () => {
   let isFull = false;
   const cause = new Error('disk is full');
   const files = new PatchedFiles((_name, file) => ({
@@ -63,7 +63,7 @@ test('every method of a file may throw', () => {
     try {
       connection.exec('DELETE FROM t WHERE length(a) > 10; PRAGMA cache_size=0; SELECT * FROM t');
     } catch {
-      // What SQLite makes of it depends on the method.
+      // Whether SQLite reports an error depends on the method.
     }
     assert.equal(sqlite.failure?.message, `${method} is broken`);
     isBroken = false;
@@ -84,7 +84,7 @@ test('a read-only connection changes nothing', () => {
   assert.deepEqual(select(reader, 'SELECT * FROM t'), []);
 });
 
-test('a file learns once of each transaction that was committed', () => {
+test('a file is notified once per committed transaction', () => {
   let commits = 0;
   const files = new PatchedFiles(() => ({ committed: () => void commits++ }));
   const connection = openEmpty({ files });
@@ -138,7 +138,7 @@ test('temp_store=FILE sorts in files without a name', () => {
   assert.ok(written > 1_000_000, `${written}`);
 });
 
-test('now is what the clock says, and local time is UTC', () => {
+test('the current time comes from the clock option, and local time is UTC', () => {
   const connection = openEmpty({ clock: () => Date.UTC(2031, 1, 3, 4, 5, 6, 789) });
   const sql = `SELECT CURRENT_TIMESTAMP, strftime('%f', 'now'), datetime('now', 'localtime'),
     unixepoch('now', 'utc'), julianday('now')`;
@@ -164,7 +164,7 @@ test('a clock that throws is an error, not the wrong time', () => {
   assert.equal(sqlite.failure?.message, 'no time');
 });
 
-test('two instances draw different random numbers, and the same ones if they are told to', () => {
+test('two instances draw different random numbers, unless they have the same seed', () => {
   const draw = (options = {}) => select(openEmpty(options), 'SELECT random(), hex(randomblob(8))');
   assert.notDeepEqual(draw(), draw());
   const random = (into: Uint8Array) => void into.fill(7);

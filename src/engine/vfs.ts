@@ -3,17 +3,17 @@ import type { FileSystem } from './files.ts';
 import type { Callback, Instance } from './instance.ts';
 import { FILE_BYTES, OpenFiles } from './open-files.ts';
 
-/** What SQLite learns about the world outside. */
+/** The environment that the VFS provides to SQLite: files, time and randomness. */
 export interface World {
   readonly files: FileSystem;
   /** Milliseconds since 1970. */
   readonly clock: () => number;
-  /** Fills with random bytes; SQLite's own generator starts from them. */
+  /** Fills `into` with random bytes, which seed SQLite's generator. */
   readonly random: (into: Uint8Array) => void;
 }
 
 /**
- * Methods of sqlite3_vfs, and the 32-bit word of it where each stands; see
+ * Methods of sqlite3_vfs, and their offsets in 32-bit words; see
  * https://www.sqlite.org/c3ref/vfs.html.
  */
 const SIGNATURES = {
@@ -71,7 +71,7 @@ function callbacks(
   return {
     xOpen: (...parameters) => {
       const [, name = 0, file = 0, flags = 0, flagsUsed = 0] = parameters;
-      // No methods: SQLite does not close what was not opened.
+      // Clear the methods pointer, so that SQLite does not call xClose if opening fails.
       heap.int32[file >> 2] = 0;
       const opened = files.open(heap.cStringOrNull(name), heap);
       if (opened === null) return RESULT.cantopen;

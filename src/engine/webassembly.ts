@@ -1,6 +1,6 @@
 /**
  * The part of the language's WebAssembly interface that the product uses. Neither TypeScript's
- * `es2024` nor `@types/node` declares it, and the `dom` library would bring a browser along.
+ * `es2024` nor `@types/node` declares it, and the `dom` library would add browser globals.
  * See https://webassembly.github.io/spec/js-api/.
  */
 declare global {
