@@ -6,17 +6,17 @@ export const PAGE_BYTES = 4096;
  * a page while another thread reads it: the reader then looks for a version in memory again.
  */
 export interface BaseFile {
-  /** Pages in the file. Counts whatever any thread of this process had written before the call. */
+  /** Number of pages in the file, including those written by other threads before the call. */
   readonly pageCount: number;
   /**
    * Copies page `page`, from 1 to `pageCount`, to `into` from `at` on.
    *
-   * @throws {DamagedPage} when the content is not what was written; `into` may hold anything then
+   * @throws {DamagedPage} when the content is not what was written; `into` is then unspecified
    */
   read(page: number, into: Uint8Array, at: number): void;
 }
 
-/** A page of `main.db` is not what was written there. It can be fetched from another node. */
+/** A page of `main.db` does not match its checksum. It can be fetched from another node. */
 export class DamagedPage extends Error {
   override readonly name = 'DamagedPage';
   readonly page: number;

@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { PAGE_BYTES } from './base-file.ts';
 import { BodyReader, BodyWriter, isBody } from './body.ts';
 
-/** Place 0 is a page of zeros, 1 and 2 are two contents of a page. */
+/** Slot 0 is a page of zeros; slots 1 and 2 are two versions of a page. */
 const memory = new SharedArrayBuffer(3 * PAGE_BYTES);
 const pages = Buffer.from(memory);
 
@@ -22,7 +22,7 @@ function writeSample(): Uint8Array {
   return writer.take();
 }
 
-test('BodyWriter writes the bytes that every version of the product reads', () => {
+test('BodyWriter matches the golden bytes', () => {
   // Page 3: 2 × 3; 8 bytes after 300. Page 70: 2 × 67 + 1; no ranges.
   const golden = ['06', '08', 'ac02', Buffer.from('quorlite').toString('hex'), '00', '8701', '00'];
   assert.equal(Buffer.from(writeSample()).toString('hex'), golden.join(''));
@@ -42,7 +42,7 @@ test('BodyReader finds the pages that BodyWriter wrote', () => {
   ]);
 });
 
-test('isBody() refuses a body that is cut off, and pages that are not there', () => {
+test('isBody() rejects truncated bodies and nonexistent pages', () => {
   const body = writeSample();
   assert.equal(isBody(body, 3), true);
   assert.equal(isBody(body, 2), false);
@@ -52,7 +52,7 @@ test('isBody() refuses a body that is cut off, and pages that are not there', ()
   }
 });
 
-test('isBody() refuses the heads that are reserved for other files', () => {
+test('isBody() rejects the heads that are reserved for other files', () => {
   assert.equal(isBody(Uint8Array.of(0, 0), 9), false);
   assert.equal(isBody(Uint8Array.of(1, 0), 9), false);
   assert.equal(isBody(Uint8Array.of(2, 0), 9), true);
@@ -62,7 +62,7 @@ test('isBody() refuses the heads that are reserved for other files', () => {
   assert.equal(isBody(Uint8Array.of(0x81, 0x80, 0x80, 0x80, 0x80, 0x80, 0, 0), 9), false);
 });
 
-test('isBody() takes any bytes without throwing', () => {
+test('isBody() never throws on arbitrary bytes', () => {
   const property = fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(300), (bytes, count) => {
     if (!isBody(bytes, count)) return;
     const reader = new BodyReader(bytes);

@@ -15,7 +15,7 @@
 import { PAGES_MAX } from './page-index.ts';
 import { RangeWriter, applyRanges, endOfRanges } from './ranges.ts';
 
-/** Makes bodies out of pages that lie in `memory`. */
+/** Builds entry bodies from pages in `memory`. */
 export class BodyWriter {
   readonly #ranges: RangeWriter;
   #lastPage = 0;
@@ -30,8 +30,8 @@ export class BodyWriter {
   }
 
   /**
-   * Adds what changed in `page`, which must be beyond the one before: from the content at the place
-   * `before`, or from nothing if that is 0, to the one at `after`. False if nothing changed.
+   * Adds the difference between the slots `before` (0 for a new page) and `after`. Pages must be
+   * added in ascending order. Returns false if the page is unchanged.
    */
   add(page: number, before: number, after: number): boolean {
     const ranges = this.#ranges;
@@ -44,17 +44,17 @@ export class BodyWriter {
     return isDifferent || before === 0;
   }
 
-  /** The body. What is added from now on belongs to the next one. */
+  /** Returns the body and starts a new one. */
   take(): Uint8Array<ArrayBuffer> {
     this.#lastPage = 0;
     return this.#ranges.take();
   }
 }
 
-/** Goes through the pages of a body. */
+/** Iterates over the pages of a body. */
 export class BodyReader {
   page = 0;
-  /** The page is to be made out of zeros. */
+  /** Whether the page starts as all zeros before its ranges are applied. */
   isNew = false;
   readonly #body: Uint8Array;
   #at = 0;
@@ -63,7 +63,7 @@ export class BodyReader {
     this.#body = body;
   }
 
-  /** Reads the next head. False at the end, and where no head can be. */
+  /** Reads the next page header. Returns false at the end, or if the header is malformed. */
   next(): boolean {
     let head = 0;
     for (let scale = 1; this.#at < this.#body.length && scale <= PAGES_MAX; scale *= 128) {
@@ -77,7 +77,7 @@ export class BodyReader {
     return false;
   }
 
-  /** Checks the ranges of this page and goes past them. */
+  /** Validates and skips the ranges of the current page. */
   skip(): boolean {
     this.#at = endOfRanges(this.#body, this.#at);
     return this.#at !== -1;
@@ -95,8 +95,8 @@ export class BodyReader {
 }
 
 /**
- * Whether any bytes are a body that can be applied to a database of `pageCount` pages: pages that
- * are not new must be there.
+ * Whether `bytes` is a valid body for a database of `pageCount` pages. Every page that is not
+ * marked as new must exist.
  */
 export function isBody(bytes: Uint8Array, pageCount: number): boolean {
   const reader = new BodyReader(bytes);

@@ -1,7 +1,7 @@
 /**
- * A checkpoint, step by step. The new state is written beside the old one and made durable; one
- * rename commits it; the rest can be done again from the start, after a crash too. docs/state.md
- * has the order, and what a crash leaves at each step.
+ * The steps of a checkpoint. The new state is written beside the old one and synced, and one rename
+ * commits it. The remaining steps are safe to repeat after a crash. docs/state.md lists the steps
+ * and the effect of a crash at each.
  */
 import type { Clock } from '../base/clock.ts';
 import { QuorliteError } from '../base/errors.ts';
@@ -17,16 +17,16 @@ import { WalReader, WalWriter } from './sqlite-wal.ts';
 /** Pages moved from `main.db-wal` into `main.db` in one turn of the event loop. */
 const PAGES_PER_TURN = 64;
 
-/** So often `main.db` is synced meanwhile. */
+/** While pages are moved, `main.db` is synced once per this many turns. */
 const TURNS_PER_SYNC = SYNC_EVERY_BYTES / PAGE_BYTES / PAGES_PER_TURN;
 
 /** Checksums copied in one turn: a megabyte. */
 const SUMS_PER_TURN = 2 ** 18;
 
-/** What a checkpoint writes. */
+/** The state that a checkpoint writes. */
 export interface NextState {
   readonly pages: BaseFile;
-  /** Tells the files of this state from those of the one before. */
+  /** Distinguishes the files of this state from those of the previous state. */
   readonly stamp: number;
 }
 
@@ -37,8 +37,8 @@ export interface LiveFile {
 }
 
 /**
- * Writes `changed` pages, ascending, to the new log `log`, and those beyond the old end of the
- * database to where they belong: nothing looks there yet. Gives the checksums of the next state.
+ * Writes the `changed` pages (ascending) to the new WAL `log`. Pages past the old end of the
+ * database go directly to `main.db`, where no reader sees them yet. Returns the new checksums.
  */
 export function* writeChanges(
   log: PieceWriter,
@@ -76,7 +76,7 @@ function* copySums(from: PageSums, pageCount: number, clock: Clock): Task<PageSu
   return sums;
 }
 
-/** Writes pages from number `from` on as files have them, and notes their checksums. */
+/** Writes the pages starting at `from` in their on-disk form, and records their checksums. */
 export function* writePages(
   writer: PieceWriter,
   sums: PageSums,
@@ -114,7 +114,7 @@ export function* moveLog(log: DiskFile, next: PageSums, live: LiveFile, clock: C
   yield synced(live.main);
 }
 
-/** Moves as many as fit into a turn. False: there are no more. */
+/** Moves up to `PAGES_PER_TURN` pages. Returns false when none are left. */
 function movePages(wal: WalReader, next: PageSums, { main, sums }: LiveFile): boolean {
   for (let count = 0; count < PAGES_PER_TURN; count++) {
     const page = wal.next();

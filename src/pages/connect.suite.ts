@@ -8,7 +8,7 @@ import type { Statement } from '../engine/statement.ts';
 /** Where a connection's files come from. */
 export interface TestFiles {
   readonly open: (heap: Heap) => VirtualFile;
-  /** For journals and temporary files; there are none when missing. */
+  /** Opens journals and temporary files. By default they cannot be opened. */
   readonly openOther?: (heap: Heap, name: string | null) => VirtualFile;
 }
 

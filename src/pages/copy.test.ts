@@ -64,12 +64,12 @@ test('MainFile.writeCopy() leaves nothing when the disk is full', () => {
   assert.equal(checkPages(main, versions), 1);
 });
 
-test('MainFile.installCopy() resets the versions, and checkpoints go on from there', () => {
+test('MainFile.installCopy() resets the versions, and later checkpoints work', () => {
   const disk = diskWithCopy([1, 2], 5);
   const versions = new RecordedVersions(IMAGES);
   const main = openState(disk);
   versions.committed = 3;
-  // They stand for a state that is gone when it is their turn.
+  // The checkpoint is queued behind the install, which replaces the state that it would save.
   const lost: unknown[] = [];
   main.installCopy(COPY, versions, ({ error }) => void lost.push(error));
   main.checkpoint(versions, factsOf(3), ({ error }) => void lost.push(Object(error).code));
@@ -80,7 +80,7 @@ test('MainFile.installCopy() resets the versions, and checkpoints go on from the
   assert.equal(checkPages(openState(disk), versions), 6);
 });
 
-test('MainFile.installCopy() refuses a copy with any byte changed, and changes nothing', () => {
+test('MainFile.installCopy() rejects a copy with any byte changed, and changes nothing', () => {
   const images = record(['CREATE TABLE t (a)']);
   const versions = new RecordedVersions(images);
   const disk = stateDisk();

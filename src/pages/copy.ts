@@ -1,6 +1,6 @@
 /**
- * A copy: one file with all pages as a `main.db` would have them, followed by what a `main.state`
- * would say. Nodes with the same state make the same bytes. A plain SQLite can open it.
+ * A copy is a snapshot file: the contents of `main.db` followed by those of `main.state`. Nodes
+ * with the same state produce identical bytes. Standard SQLite can open the file.
  */
 import type { DiskFile } from '../storage/disk.ts';
 import { parentOf } from '../storage/replace-file.ts';
@@ -15,12 +15,12 @@ import { StoredPages } from './stored-pages.ts';
 
 /** A copy that was written. */
 export interface WrittenCopy {
-  /** The version it has. */
+  /** The Raft index of the copied state. */
   readonly index: number;
   readonly bytes: number;
 }
 
-/** Writes a copy to the new file `path`, durably. Nothing stays there if it fails. */
+/** Writes a copy to the new file `path`, durably. Removes the file on failure. */
 export function* writeCopy(place: StatePlace, pages: BaseFile, mark: StateMark): Task<WrittenCopy> {
   return yield* writeNew(place, mark.index, function* (writer) {
     const sums = new PageSums();
@@ -29,7 +29,7 @@ export function* writeCopy(place: StatePlace, pages: BaseFile, mark: StateMark):
   });
 }
 
-/** Has `write` fill a new file; it is removed when that fails. */
+/** Creates a file and calls `write` to fill it. Removes the file on failure. */
 function* writeNew(
   { disk, clock, path }: StatePlace,
   index: number,
@@ -53,7 +53,7 @@ function* writeNew(
 /** A copy that is open for reading. */
 export interface OpenCopy {
   readonly mark: StateMark;
-  /** Every read is checked. */
+  /** Every read verifies the page's checksum. */
   readonly pages: BaseFile;
   readonly file: DiskFile;
 }

@@ -7,28 +7,28 @@ import { Places } from './places.ts';
 import { DETACHED_SETTINGS, type FixedSettings } from './settings.ts';
 import { WriterFile } from './writer-file.ts';
 
-/** What a detached writer needs. */
+/** Options of `DetachedWriter`. */
 export interface DetachedWriterOptions {
   /**
-   * Each transaction begins at a pin of `PageVersions.pinNewest`. Nothing newer may come until its
-   * end.
+   * Each transaction starts at a state pinned by `PageVersions.pinNewest`. No newer version may be
+   * added until the transaction ends.
    */
   readonly reader: PageReader;
-  /** A file of its own for what memory has no room for. */
+  /** A private temporary file for pages that do not fit in memory. */
   readonly spillPath: string;
-  /** For pages; this is the only writer that has it. */
+  /** Memory for changed pages. No other writer may use it. */
   readonly memory: SharedArrayBuffer;
 }
 
 /**
- * The header counts changes here. SQLite looks at these 16 bytes before each transaction, and drops
- * its cache when they are not what they were.
+ * Offset of the change counter in the database header. Before each transaction SQLite reads 16
+ * bytes here, and drops its cache if they have changed.
  */
 const COUNTER_AT = 24;
 
 /**
- * The file of long transactions that run on another thread than the one that owns the page
- * versions. At the end of each the owner applies what it changed.
+ * The database file for long transactions on a worker thread. After each transaction, the thread
+ * that owns the page versions applies its changes.
  *
  *     const writer = new DetachedWriter({ reader, spillPath, memory });
  *     reader.begin(pin);
@@ -48,7 +48,7 @@ export class DetachedWriter {
     this.#places = new Places({ memory, spillPath }, new PageIndex(makeIndex()), {
       evict: () => false,
       vacate: (place) => this.#draft.spill(place),
-      // Nobody else reads these pages: what is not needed is free at once.
+      // No other thread reads these pages, so unused ones are freed immediately.
       reclaim: () => {},
       insist: () => {},
     });
@@ -60,7 +60,7 @@ export class DetachedWriter {
     this.#reader = reader;
   }
 
-  /** The reader has begun at a state. An open connection must know no state that was dropped. */
+  /** Call after `reader.begin`. An open connection must not have seen a discarded state. */
   begin(): void {
     this.#draft.restart(this.#reader.pageCount);
     if (this.#file !== null) this.#file.isOther = true;
@@ -73,8 +73,8 @@ export class DetachedWriter {
   }
 
   /**
-   * What was changed, as bodies of entries of about `bytesMax` bytes. They must be applied in this
-   * order and committed together. Each is complete before the next one is made.
+   * Yields the changes as entry bodies of about `bytesMax` bytes, built one at a time. They must be
+   * applied in this order and committed together.
    */
   *bodies(bytesMax: number): Generator<Uint8Array<ArrayBuffer>> {
     for (;;) {
@@ -85,7 +85,7 @@ export class DetachedWriter {
     }
   }
 
-  /** Forgets what was written, and removes the temporary file. */
+  /** Discards the written pages, and removes the temporary file. */
   end(): void {
     this.#draft.restart(0);
     this.#places.contents.spill.close();
@@ -93,7 +93,7 @@ export class DetachedWriter {
 }
 
 class DetachedFile extends WriterFile {
-  /** It has another state than the one that the connection knows. */
+  /** Whether the state has changed since the connection last read the file. */
   isOther = false;
   readonly #heap: Heap;
 
@@ -104,9 +104,9 @@ class DetachedFile extends WriterFile {
 
   override read(to: number, length: number, offset: number): number {
     if (!this.isOther) return super.read(to, length, offset);
-    assert(offset === COUNTER_AT, () => 'SQLite reads what it may know of another state');
+    assert(offset === COUNTER_AT, () => 'SQLite did not check the change counter first');
     this.isOther = false;
-    // No header is like that.
+    // Return an impossible header, which makes SQLite drop its cache.
     this.#heap.bytes.fill(255, to, to + length);
     return length;
   }

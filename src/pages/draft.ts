@@ -4,35 +4,35 @@ import { BodyWriter } from './body.ts';
 import { pageOf } from './page-view.ts';
 import { PLACE, type Places } from './places.ts';
 
-/** To apply a page takes as long as to copy so many bytes: few changes in each are much work. */
+/** Fixed cost of applying one page, in bytes copied. It limits bodies of many tiny changes. */
 const PAGE_COST_BYTES = 1024;
 
 /** The state that a draft changes. */
 export interface DraftBase {
   /** Copies part of a page, as `PageView.read` does. */
   read(offset: number, length: number, into: Uint8Array, at: number): void;
-  /** The place of the page, if it has one; else 0. */
+  /** Returns the slot that holds the page, or 0 if there is none. */
   placeOf(page: number): number;
 }
 
 /**
- * A database file while it is being written: what was changed since a state, and no entry has yet.
- * No reader sees it.
+ * The pages that were changed on top of a base state and are not yet part of a log entry. Readers
+ * do not see them.
  */
 export class Draft {
-  /** Pages of the file as it is now. */
+  /** Current number of pages in the file. */
   pageCount = 0;
   readonly #places: Places;
   readonly #base: DraftBase;
   readonly #body: BodyWriter;
-  /** Where the contents of changed pages are. */
+  /** Maps each changed page to the slot that holds its content. */
   readonly #changed = new Map<number, number>();
-  /** Pages beyond this one have nothing in common with those of the base. */
+  /** Pages with higher numbers are new, and are never read from the base. */
   #keptPages = 0;
-  /** Pages that `seal` still has to look at, descending, and those that its last body has. */
+  /** Pages that `seal` has yet to process (descending), and the pages in its last body. */
   readonly #unsealed: number[] = [];
   readonly #sealed: number[] = [];
-  /** Writes that have failed, maybe those that were to undo others: what is here is no state. */
+  /** Counts failed writes. Even a rollback may have failed, so the draft is then inconsistent. */
   #failures = 0;
 
   constructor(places: Places, base: DraftBase) {
@@ -46,7 +46,7 @@ export class Draft {
     return this.#changed.size === 0;
   }
 
-  /** Starts again on a base of `pageCount` pages; what was written is forgotten. */
+  /** Discards all changes and restarts on a base of `pageCount` pages. */
   restart(pageCount: number): void {
     for (const place of this.#changed.values()) this.#places.free(place);
     this.#changed.clear();
@@ -67,7 +67,7 @@ export class Draft {
     else this.#base.read(offset, length, into, at);
   }
 
-  /** Gives `page` the content that starts at the byte `at` of `from`. */
+  /** Writes `page`, copying its content from offset `at` of `from`. */
   write(page: number, from: Buffer, at: number): void {
     const { bytes } = this.#places.contents;
     this.#failures++;
@@ -103,7 +103,7 @@ export class Draft {
     return this.#changed.get(page) ?? 0;
   }
 
-  /** Moves a content of this draft from memory to the temporary file. */
+  /** Moves a page of this draft from memory to the temporary file. */
   spill(place: number): void {
     const to = this.#places.spill(place);
     this.#changed.set(this.#places.pageIn(place), to);
@@ -111,11 +111,11 @@ export class Draft {
   }
 
   /**
-   * Puts what was changed into the body of an entry. One that costs as much as `bytesMax` bytes
-   * gets no further page: what is left follows with the next call. Empty if nothing is left.
+   * Encodes the changes as an entry body. Stops adding pages once the cost reaches `bytesMax`; the
+   * next call continues with the rest. Returns an empty body if no changes are left.
    */
   seal(bytesMax: number): Uint8Array<ArrayBuffer> {
-    assert(this.#failures === 0, () => 'A page was not written: what was changed is incomplete');
+    assert(this.#failures === 0, () => 'A page write failed: the draft is incomplete');
     assert(this.#sealed.length === 0, () => 'The last body has not become an entry');
     if (this.#unsealed.length === 0) {
       this.#fillHoles();
@@ -137,7 +137,7 @@ export class Draft {
     return this.#body.take();
   }
 
-  /** Hands over the contents that the last body has, by page and place. */
+  /** Passes each page of the last body to `take`, which then owns its slot. */
   release(take: (page: number, place: number) => void): void {
     for (const page of this.#sealed) {
       take(page, this.placeOf(page));
@@ -147,23 +147,23 @@ export class Draft {
     if (this.#unsealed.length === 0) this.#keptPages = this.pageCount;
   }
 
-  /** Hands over everything that was changed. */
+  /** Passes every changed page to `take`, which then owns its slot. */
   releaseAll(take: (page: number, place: number) => void): void {
     for (const page of this.#changed.keys()) this.#sealed.push(page);
     this.release(take);
   }
 
-  /** A page of memory for what `page` gets; what is there may be anything. */
+  /** Returns a memory slot for the new content of `page`. The slot is not initialized. */
   #placeFor(page: number): number {
     assert(
       this.#unsealed.length + this.#sealed.length === 0,
-      () => `Page ${page} was written while an entry was made`,
+      () => `Page ${page} was written while an entry was being sealed`,
     );
     const places = this.#places;
     const old = this.placeOf(page);
     if (old !== 0 && places.isMemory(old)) return places.load(old, old);
     const place = places.take(page);
-    // Taking one may have moved the old content.
+    // Allocating the slot may have moved the old content to the temporary file.
     const moved = this.placeOf(page);
     this.#changed.set(page, place);
     if (moved !== 0) places.free(moved);
@@ -172,8 +172,8 @@ export class Draft {
   }
 
   /**
-   * Where in memory the content of `page` before the change is; 0 if there was none, or it is
-   * damaged: SQLite writes unused pages without reading them.
+   * Returns a memory slot with the old content of `page`, or 0 if the page is new or damaged.
+   * Damage is tolerated because SQLite overwrites unused pages without reading them.
    */
   #loadBase(page: number): number {
     if (page > this.#keptPages) return 0;
@@ -191,8 +191,8 @@ export class Draft {
   }
 
   /**
-   * SQLite never writes a page that one transaction takes and frees again. All others must have a
-   * content, the same everywhere: such pages are zeros.
+   * SQLite never writes a page that a transaction allocates and frees again. Such pages are filled
+   * with zeros, so that every page has the same content on all nodes.
    */
   #fillHoles(): void {
     for (let page = this.#keptPages + 1; page <= this.pageCount; page++) {

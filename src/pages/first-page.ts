@@ -4,10 +4,10 @@
  *
  * - 18 and 19, the file formats, say 2 there: a plain SQLite then reads `main.db-wal` as well.
  * - 24 to 27, the change counter, and 92 to 95, the counter that the page count is valid for, hold
- *   a number of ours: a new one whenever page 1 is written, and the same in both places. SQLite
+ *   our stamp: a new number whenever page 1 is written, and the same in both places. SQLite
  *   then trusts the page count in the header, whatever follows the last page in the file.
  *
- * What the page versions have in these bytes is kept in `main.state` and put back on every read.
+ * The original values of these bytes are kept in `main.state` and restored on every read.
  */
 
 const FORMATS_AT = 18;
@@ -16,19 +16,19 @@ const VALID_FOR_AT = 92;
 const WAL_FORMATS = 0x0202;
 const PLAIN_FORMATS = 0x0101;
 
-/** What is needed to turn page 1 of a file back into that of the page versions. */
+/** The values needed to restore page 1 from its on-disk form. */
 export interface FirstPage {
-  /** The number of ours in the file. */
+  /** The number that replaces both counters on disk. */
   readonly stamp: number;
-  /** Bytes 18 and 19 of the version, as a big-endian integer. */
+  /** Bytes 18 and 19 of the original page, as a big-endian integer. */
   readonly formats: number;
-  /** Bytes 24 to 27 of the version. */
+  /** Bytes 24 to 27 of the original page. */
   readonly counter: number;
-  /** Bytes 92 to 95 of the version. */
+  /** Bytes 92 to 95 of the original page. */
   readonly validFor: number;
 }
 
-/** Turns page 1 of a version into that of a file. */
+/** Converts page 1 to its on-disk form, in place. Returns the replaced values. */
 export function toDisk(page: Uint8Array, stamp: number): FirstPage {
   const view = viewOf(page);
   const formats = view.getUint16(FORMATS_AT);
@@ -38,13 +38,13 @@ export function toDisk(page: Uint8Array, stamp: number): FirstPage {
   return { stamp, formats, counter, validFor };
 }
 
-/** Turns page 1 of a version into that of a database that stands alone, in WAL mode or not. */
+/** Converts page 1 for a standalone SQLite file, with or without WAL mode. */
 export function toPlain(page: Uint8Array, isWal: boolean): void {
   const formats = isWal ? WAL_FORMATS : PLAIN_FORMATS;
   put(viewOf(page), { formats, counter: 1, validFor: 1 });
 }
 
-/** The opposite of `toDisk`. False: `page` did not come from there with this result. */
+/** Reverses `toDisk`. Returns false if `page` does not carry the stamp of `first`. */
 export function fromDisk(page: Uint8Array, first: FirstPage): boolean {
   const view = viewOf(page);
   const isStamped =

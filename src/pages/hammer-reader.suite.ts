@@ -1,6 +1,6 @@
 /**
- * A thread of the hammer: transactions that read, each checked against itself, beside a writer. See
- * `hammer.test.ts`.
+ * A reader thread of the stress test in `hammer.test.ts`. It checks that each read transaction is
+ * consistent while a writer runs.
  */
 import { parentPort, workerData } from 'node:worker_threads';
 
@@ -14,7 +14,7 @@ import { READER_SETTINGS } from './settings.ts';
 import { type SharedTestFile, TestFile } from './test-file.suite.ts';
 import type { SharedPages } from './versions.ts';
 
-/** What a reader is told. */
+/** The startup data of a reader thread. */
 export interface ReaderTask {
   readonly module: WebAssembly.Module;
   readonly share: SharedPages;
@@ -22,21 +22,21 @@ export interface ReaderTask {
   readonly file: SharedTestFile;
   /** The first word is 1 when it is time to stop. */
   readonly stop: SharedArrayBuffer;
-  /** How often each transaction looks at everything. */
+  /** Number of full checks in each transaction. */
   readonly looks: number;
   readonly cachePages: number;
-  /** What all accounts have together. */
+  /** The expected sum of all account balances. */
   readonly total: number;
-  /** Whether it can happen that the state of a transaction is no longer kept. */
+  /** Whether the reader's pin may be revoked during a transaction. */
   readonly mayBeLate: boolean;
 }
 
-/** What a reader has seen. */
+/** The results of a reader thread. */
 export interface ReaderReport {
   readonly transactions: number;
   readonly fileReads: number;
   readonly late: number;
-  /** Sentences about what was wrong, the first ones. */
+  /** Descriptions of the first failed checks. */
   readonly wrong: readonly string[];
   /** A hash of all pages by version. */
   readonly hashes: ReadonlyMap<number, number>;
@@ -46,7 +46,7 @@ const SUMS = 'SELECT sum(balance), count(*), sum(id * balance) FROM account';
 const NOTES =
   'SELECT count(*), (SELECT count(*) FROM note INDEXED BY note_k WHERE k >= 0) FROM note';
 
-/** A version with this divisor is hashed: different readers shall meet the same ones. */
+/** Versions divisible by this are hashed, so that different readers hash the same versions. */
 const HASH_EVERY = 8;
 
 class HammerReader {
@@ -96,7 +96,7 @@ class HammerReader {
     return Atomics.load(this.#isStopped, 0) === 1;
   }
 
-  /** Looks at everything. It must fit together, and be the same at the end. */
+  /** Checks that all tables are consistent, and do not change during the transaction. */
   #look(): void {
     const before = this.#ask(SUMS);
     const { version } = this.#reader;
@@ -120,10 +120,10 @@ class HammerReader {
   }
 
   #checkIntegrity(): void {
-    // Before it has read the index, FTS5 finds an old one in its memory damaged.
+    // Query the index first, or FTS5 reports its stale cached copy as corrupt.
     this.#ask(`SELECT count(*) FROM words WHERE words MATCH 'alpha'`);
     const result = this.#ask('PRAGMA integrity_check');
-    // It takes a page that cannot be read for one of the damages that it is to report.
+    // integrity_check reports an unreadable page as corruption instead of failing.
     if (this.#sqlite.failure !== null) throw this.#sqlite.failure;
     this.#expect(result === 'ok', () => result);
   }

@@ -1,6 +1,6 @@
 /**
- * A leader with a writing SQLite and two followers, on one thread, and readers of all of them on
- * others. Everything is random but repeatable, apart from what the other threads do meanwhile.
+ * A leader and two followers on one thread, with readers of all three on other threads. The
+ * workload is random but reproducible, except for thread scheduling.
  */
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
@@ -21,7 +21,7 @@ import { DETACHED_SETTINGS, WRITER_SETTINGS } from './settings.ts';
 import { TestFile, checkpointSteps } from './test-file.suite.ts';
 import { PageVersions } from './versions.ts';
 
-/** What is hammered on. */
+/** Options of the stress test. */
 export interface HammerOptions {
   readonly directory: string;
   readonly seed: number;
@@ -30,13 +30,13 @@ export interface HammerOptions {
   /** Bodies that are longer are cut into parts. */
   readonly bodyBytesMax: number;
   readonly cachePages: number;
-  /** Whether readers may lose their states. */
+  /** Whether the pins of readers may be revoked. */
   readonly mayBeLate: boolean;
-  /** How often each transaction of a reader looks at everything; one reader for each. */
+  /** One element per reader: its number of full checks in each transaction. */
   readonly looks: readonly number[];
 }
 
-/** What happened. Nothing may be `wrong`. */
+/** The results of the stress test. `wrong` must be empty. */
 export interface HammerReport {
   readonly transactions: number;
   readonly entries: number;
@@ -48,11 +48,11 @@ export interface HammerReport {
   readonly wrong: readonly string[];
 }
 
-/** A part of what was written, on its way through the log. */
+/** An entry of the simulated log. */
 interface Entry {
   readonly version: number;
   readonly body: Uint8Array;
-  /** With this part the transactions in it are complete. */
+  /** Whether this entry completes its transactions. */
   readonly isLast: boolean;
 }
 
@@ -74,7 +74,7 @@ const SCHEMA = `
   CREATE VIRTUAL TABLE words USING fts5(x);
 `;
 
-/** One node: page versions over a file, with a checkpoint that is always under way. */
+/** One node: page versions over a file, with a checkpoint that is always in progress. */
 class TestNode {
   readonly file: TestFile;
   readonly versions: PageVersions;
@@ -130,7 +130,7 @@ export class Hammer {
   readonly #stop = new SharedArrayBuffer(4);
   readonly #reports: Promise<ReaderReport>[] = [];
   readonly #wrong: string[] = [];
-  /** For long transactions. */
+  /** Page memory for long transactions. */
   readonly #memory = new SharedArrayBuffer(32 * PAGE_BYTES);
   readonly #counts = { transactions: 0, entries: 0, dropped: 0, comparisons: 0, spilledBytes: 0 };
 
@@ -149,7 +149,7 @@ export class Hammer {
     );
   }
 
-  /** Does a few transactions, and what else happens beside them. */
+  /** Runs a few transactions, plus random events such as commits and checkpoints. */
   turn(): void {
     const random = (bound: number): number => below(this.#random, bound);
     for (let count = 1 + random(8); count > 0; count--) this.#transact(random);
@@ -165,13 +165,13 @@ export class Hammer {
     this.#counts.spilledBytes = Math.max(this.#counts.spilledBytes, spilledBytes);
   }
 
-  /** Ends the readers. */
+  /** Stops the readers. */
   async stop(): Promise<void> {
     Atomics.store(new Int32Array(this.#stop), 0, 1);
     await Promise.allSettled(this.#reports);
   }
 
-  /** Ends the readers, and looks at everything once more. */
+  /** Stops the readers, and runs the final checks. */
   async finish(): Promise<HammerReport> {
     await this.stop();
     const readers = await Promise.all(this.#reports);
@@ -336,7 +336,7 @@ export class Hammer {
     this.#propose(parts);
   }
 
-  /** Puts the parts of what the leader has into the log. */
+  /** Appends the leader's entry bodies to the log. */
   #propose(parts: readonly Uint8Array[]): void {
     for (const [i, body] of parts.entries()) {
       const entry = { version: ++this.#version, body, isLast: i === parts.length - 1 };
@@ -377,7 +377,7 @@ export class Hammer {
     this.#propose(parts);
   }
 
-  /** Commits `count` entries of the log, and the rest of what belongs to them. */
+  /** Commits `count` batches from the log, each with all its entries. */
   #commit(count: number): void {
     const [late, early] = this.#followers;
     for (let left = count; this.#log.length > 0 && left > 0; left--) {
@@ -392,7 +392,7 @@ export class Hammer {
     }
   }
 
-  /** Another node leads from now on, and some of the last entries never were. */
+  /** Simulates a leader change, which discards some of the last entries. */
   #loseLeadership(random: (bound: number) => number): void {
     let kept = random(this.#log.length + 1);
     while (kept > 0 && this.#log[kept - 1]?.isLast === false) kept--;

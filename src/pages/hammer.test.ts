@@ -16,7 +16,7 @@ const SECONDS = Number(process.env['HAMMER_SECONDS'] ?? 1);
 const SEED = Number(process.env['HAMMER_SEED'] ?? 1);
 const TIMEOUT = { timeout: (SECONDS + 60) * 1000 };
 
-/** However little a busy machine does in that time: enough for versions to spill to the disk. */
+/** Minimum rounds, even on a slow machine, so that page versions spill to disk. */
 const ROUNDS_MIN = 10;
 
 const MIB = 2 ** 20;
@@ -37,11 +37,11 @@ test(
   },
 );
 
-test('PageVersions does the same when memory has no room', TIMEOUT, async () => {
+test('PageVersions stays consistent when memory is full', TIMEOUT, async () => {
   const { spilledBytes } = await hammer({
     ...ROOMY,
     memoryBytes: MIB / 4,
-    // When a thread does not run for long, in the middle of a lookup.
+    // A reader can lose its pin if its thread is descheduled during a lookup.
     mayBeLate: true,
     cachePages: 10,
     bodyBytesMax: 10_000,
@@ -50,7 +50,7 @@ test('PageVersions does the same when memory has no room', TIMEOUT, async () => 
 });
 
 test(
-  'PageVersions gives up the oldest readers when the disk has no room either',
+  'PageVersions fails the oldest readers when the temporary file is full too',
   TIMEOUT,
   async () => {
     await hammer({ ...ROOMY, memoryBytes: MIB / 4, spillBytesMax: MIB / 4, mayBeLate: true });

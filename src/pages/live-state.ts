@@ -10,34 +10,36 @@ import type { StateDirectory } from './state-directory.ts';
 import { type StateMark, type StoredState, writeState } from './state-record.ts';
 import { StoredPages } from './stored-pages.ts';
 
-/** A page behind the end of the database weighs as much as so many that are written. */
+/**
+ * When choosing how to checkpoint, an unused page at the end of the file costs this many writes.
+ */
 const UNUSED_WEIGHT = 4;
 
-/** Where new pages go: each file gets its name when all is written. */
+/** The file that each kind of checkpoint writes. It has a temporary name until it is complete. */
 const TARGETS = { log: 'main.db-wal', whole: 'main.db', none: null } as const;
 
 /** The next state. */
 export interface Change {
   readonly mark: StateMark;
   readonly pages: BaseFile;
-  /** Numbers of the pages that are different, ascending; null: any may be. */
+  /** Numbers of the changed pages, ascending, or null if any page may have changed. */
   readonly changed: readonly number[] | null;
 }
 
-/** A state that was committed, and is not in place yet. */
+/** A checkpoint that was committed, but that `finish` has not completed yet. */
 interface Unfinished extends StoredState {
   readonly log: DiskFile | null;
 }
 
 /**
- * The state in a directory, and how the next one takes its place: `commit` writes it beside this
- * one and makes it the state with one rename, `finish` does the rest. docs/state.md has the order,
- * and what a crash leaves at each step.
+ * The on-disk state in a directory. `commit` writes the next state beside it and switches with one
+ * rename; `finish` completes the switch. docs/state.md lists the steps and the effect of a crash at
+ * each.
  */
 export class LiveState implements BaseFile {
   readonly sums: PageSums = new PageSums();
   mark: StateMark | null = null;
-  /** Why the state that is there cannot be used. */
+  /** Why the state on disk is unusable, or null if there is no problem. */
   problem: string | null = null;
   readonly #directory: StateDirectory;
   #main: DiskFile | null = null;
@@ -59,7 +61,7 @@ export class LiveState implements BaseFile {
     this.#pages.read(page, into, at);
   }
 
-  /** `onReplaced` is called if `main.db` is another file now, while no other thread reads it. */
+  /** If this replaces `main.db`, it calls `onReplaced` while other threads cannot read the file. */
   *commit(change: Change, onReplaced = (): void => {}): Task<void> {
     const directory = this.#directory;
     const kind = this.#chooseKind(change);
@@ -82,15 +84,15 @@ export class LiveState implements BaseFile {
   }
 
   /**
-   * Puts what was committed in its place, and gives its mark; null when nothing is left to do. What
-   * fails for lack of space can be done again.
+   * Completes the committed checkpoint and returns its mark, or null if there is none. It can be
+   * retried after a disk-full error.
    */
   *finish(): Task<StateMark | null> {
     const directory = this.#directory;
     const next = this.#unfinished;
     const main = this.#main;
     if (next === null || main === null) return null;
-    // Of somebody who has `main.db` open in a shell: it knows nothing of the new log.
+    // A sqlite3 shell may have created this WAL index, which does not cover the new WAL.
     directory.remove(['main.db-shm']);
     yield directory.synced();
     if (next.log !== null) yield* this.#moveLog(next.log, next.sums, main);
@@ -108,7 +110,7 @@ export class LiveState implements BaseFile {
     try {
       yield* moveLog(log, next, { main, sums: this.sums }, this.#directory.clock);
     } catch (error) {
-      // Each page is the old one or the new one, as `sums` says: the next checkpoint mends that.
+      // Each page is either old or new, and matches `sums`. The next checkpoint repairs the mix.
       if (error instanceof QuorliteError && error.code === 'corrupt') {
         this.#unfinished = null;
         log.close();
@@ -131,16 +133,16 @@ export class LiveState implements BaseFile {
     this.sums.replace(sums, then);
   }
 
-  /** The kind that takes the fewest bytes. */
+  /** Chooses the kind of checkpoint that writes the fewest bytes. */
   #chooseKind({ pages: { pageCount }, changed }: Change): keyof typeof TARGETS {
     if (this.#main === null || this.pageCount === 0 || changed === null) return 'whole';
     if (changed.length === 0 && pageCount === this.pageCount) return 'none';
-    // A log takes two writes for each page. A new file also gives back what follows the last page.
+    // A WAL writes each page twice. A new file also frees the space after the last page.
     const unused = Math.floor(this.#main.size() / PAGE_BYTES) - pageCount;
     return 2 * changed.length + UNUSED_WEIGHT * unused >= pageCount ? 'whole' : 'log';
   }
 
-  /** Writes pages to `file`, and what belongs behind the end of `main.db`, durably. */
+  /** Durably writes pages to `file`. A WAL checkpoint appends new pages directly to `main.db`. */
   *#writePages(
     file: DiskFile | null,
     { pages, changed }: Change,
@@ -155,7 +157,7 @@ export class LiveState implements BaseFile {
       sums = yield* writeChanges(writer, next, changed ?? [], { main, sums: this.sums });
     } else {
       yield* writePages(writer, sums, next, 1);
-      // SQLite would apply them to the new file.
+      // Remove old journals, which SQLite would apply to the new file.
       this.#directory.remove(['main.db-wal', 'main.db-shm', 'main.db-journal']);
     }
     yield* writer.finish();

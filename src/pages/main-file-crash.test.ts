@@ -1,8 +1,7 @@
 /**
- * Checkpoints and installations that end at each call to the disk in turn. Whatever a power loss
- * then takes of what was not synced, the next start finds the old state or the new one, also when
- * that start ends the same way, and so does a plain SQLite that is there first.
- * PAGES_CRASH_SEEDS=100 takes minutes.
+ * Crashes checkpoints and snapshot installs at each disk call in turn. Whichever unsynced data is
+ * lost, the next start must find the old or the new state, even if that start crashes too. So must
+ * a standard SQLite that opens the file first. PAGES_CRASH_SEEDS=100 takes minutes.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -32,14 +31,14 @@ const SEEDS = Number(process.env['PAGES_CRASH_SEEDS'] ?? 1);
 const HAS_SHELL = spawnSync('sqlite3', ['--version']).status === 0;
 const COPY = '/data/copy';
 
-/** Leads from one version to another, from which `next` follows. */
+/** An operation that takes the state from version `from` to version `to`. */
 interface Change {
   readonly from: number;
   readonly to: number;
   readonly run: (main: MainFile, versions: RecordedVersions) => unknown;
 }
 
-/** Runs `work`; the process dies before the call number `end`, or not at all: false. */
+/** Runs `work` with a crash before the disk call `end`. Returns false if it finished first. */
 function dies(disk: MemoryDisk, end: number, work: () => unknown): boolean {
   const last = disk.calls + end;
   let died = false;
@@ -70,7 +69,7 @@ interface Place {
   readonly random: Random;
 }
 
-/** The first and last calls of `change`, and some of those between, which write page after page. */
+/** Picks the disk calls to crash at: the first, the last, and a sample of page writes between. */
 function someCalls({ images, base, random }: Place, { from, run }: Change): number[] {
   const disk = base.fork();
   const main = openState(disk);
@@ -84,7 +83,7 @@ function someCalls({ images, base, random }: Place, { from, run }: Change): numb
   );
 }
 
-/** Ends `change` before its call number `end`. */
+/** Crashes `change` before its disk call number `end`, and checks recovery. */
 function dieIn(change: Change, end: number, { images, base, random }: Place): void {
   const disk = base.fork();
   const main = openState(disk);
@@ -96,7 +95,7 @@ function dieIn(change: Change, end: number, { images, base, random }: Place): vo
   const looked = lookWithSqlite(killed, HAS_SHELL && end % 8 === 0 ? 'shell' : 'library');
   assert([change.from, change.to].includes(looked), `SQLite found ${looked}`);
   const found = check(killed, images, change).mark?.index;
-  // What was found counts as durable: the log may end before it by now.
+  // The recovered state must be durable, because the log may now be truncated up to it.
   killed.crash(() => true);
   assert.equal(check(killed, images, change).mark?.index, found);
 
@@ -146,7 +145,7 @@ function crashEverywhere(place: Place, change: Change): void {
   }
 }
 
-test('What MainFile finds after the death of a process survives a power loss', () => {
+test('the state that MainFile recovers after a crash survives a power loss', () => {
   const images = someImages(1, 2, 10);
   // The last version changes no page: nothing but its mark is written.
   const versions = new RecordedVersions([...images, ...images.slice(-1)]);
@@ -167,7 +166,7 @@ test('What MainFile finds after the death of a process survives a power loss', (
   assert.deepEqual([...found], [last - 1, last]);
 });
 
-test('MainFile.checkpoint() leaves no log of a shell beside a new main.db', () => {
+test('MainFile.checkpoint() removes the WAL of a sqlite3 shell when it replaces main.db', () => {
   const images = someImages(1, 2, 1000);
   const versions = new RecordedVersions([...images, ...someImages(2, 2, 1000).slice(1)]);
   const disk = stateDisk();

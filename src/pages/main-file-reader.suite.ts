@@ -9,7 +9,7 @@ import { PageReader } from './page-reader.ts';
 import { READER_SETTINGS } from './settings.ts';
 import type { SharedPages } from './versions.ts';
 
-/** What the thread is told. */
+/** The startup data of a reader thread. */
 export interface ReaderTask {
   readonly module: WebAssembly.Module;
   readonly pages: SharedPages;
@@ -19,7 +19,7 @@ export interface ReaderTask {
   readonly stop: SharedArrayBuffer;
 }
 
-/** What the thread has seen. */
+/** The results of a reader thread. */
 export interface ReaderReport {
   readonly transactions: number;
   /** Pages read from `main.db`. */
@@ -53,7 +53,7 @@ function read({ module, pages, number, main, stop }: ReaderTask): ReaderReport {
   });
   const connection = sqlite.open('main.db', { readOnly: true });
   connection.exec(`${READER_SETTINGS.text} PRAGMA cache_size = 10`);
-  // Division by zero gives NULL, which `abs` of the least integer does not: it fails.
+  // `abs` of the smallest integer raises an error; division by zero would only return NULL.
   const check = `SELECT CASE WHEN (SELECT sum(balance) FROM account) = 1000000
     AND (SELECT count(*) FROM account INDEXED BY pads WHERE pad >= '') = 1000
     THEN 0 ELSE abs(-9223372036854775808) END`;

@@ -105,14 +105,14 @@ class Leader {
   }
 }
 
-test('MainFileReader gives threads one state while checkpoints go on', async () => {
+test('MainFileReader shows threads a consistent state during checkpoints', async () => {
   const path = temporaryDirectory();
   const first = await Leader.open(path);
   first.write(SCHEMA);
   await first.save();
   first.close();
 
-  // Pages that nobody changes are in main.db alone from now on.
+  // After reopening, unchanged pages exist only in main.db.
   const leader = await Leader.open(path);
   const stop = new SharedArrayBuffer(4);
   const reports = [leader.read(stop), leader.read(stop)];
@@ -127,7 +127,7 @@ test('MainFileReader gives threads one state while checkpoints go on', async () 
   })();
   try {
     for (let count = 1; count <= CHECKPOINTS; count++) {
-      // So many pages that main.db is written anew.
+      // Change enough pages that the checkpoint rewrites all of main.db.
       if (count % 5 === 0) leader.write(`UPDATE account SET pad = ${count} || pad WHERE id <= 600`);
       await leader.save();
     }

@@ -6,7 +6,7 @@ import type { SharedMainFile } from './main-file.ts';
 import { PageSums } from './page-sums.ts';
 import { StoredPages } from './stored-pages.ts';
 
-/** `main.db` as another thread than that of its `MainFile` reads it, from what `share` gives. */
+/** Reads `main.db` on a worker thread. It is created from `MainFile.share`. */
 export class MainFileReader implements BaseFile {
   readonly #file: CurrentFile;
   readonly #pages: StoredPages;
@@ -30,7 +30,7 @@ export class MainFileReader implements BaseFile {
   }
 }
 
-/** The file that has the name `main.db` now: it is opened again when that is another one. */
+/** The file currently named `main.db`. It is reopened after it has been replaced. */
 class CurrentFile implements Pick<DiskFile, 'read' | 'close'> {
   readonly #path: string;
   readonly #sums: PageSums;

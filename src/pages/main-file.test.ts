@@ -47,7 +47,7 @@ test('MainFile.checkpoint() makes a plain SQLite file that opens again as it was
   }
 });
 
-test('MainFile.checkpoint() saves an empty database, and a mark alone when no page changed', () => {
+test('MainFile.checkpoint() saves an empty database, and only metadata if no page changed', () => {
   const disk = stateDisk();
   const first = IMAGES[1] ?? [];
   const versions = new RecordedVersions([[], [], first, first]);
@@ -60,7 +60,7 @@ test('MainFile.checkpoint() saves an empty database, and a mark alone when no pa
   }
 });
 
-test('MainFile.checkpoint() takes no page from those who read the version before', () => {
+test('MainFile.checkpoint() preserves pages for readers of the previous version', () => {
   const disk = stateDisk();
   const versions = new RecordedVersions(IMAGES);
   let version = 0;
@@ -90,7 +90,7 @@ test('MainFile.checkpoint() works again after the disk was full at any of its ca
   let main = openState(disk);
   for (let version = 1; version < 8; version++) {
     let isDone = false;
-    // Of the many writes in a row only some: every third call.
+    // Test only every third disk call, because most are similar page writes.
     for (let call = version % 3; !isDone; call += 3) {
       const last = disk.calls + call;
       disk.fault = ({ number, operation }) =>
@@ -151,7 +151,7 @@ function smallState(): { readonly disk: MemoryDisk; readonly versions: RecordedV
   return { disk, versions };
 }
 
-test('MainFile.read() notices every byte of main.db that changed', () => {
+test('MainFile.read() detects every byte of main.db that changed', () => {
   const { disk } = smallState();
   const main = openState(disk);
   const into = new Uint8Array(PAGE_BYTES);
@@ -164,7 +164,7 @@ test('MainFile.read() notices every byte of main.db that changed', () => {
   }
 });
 
-test('MainFile.open() notices every byte of main.state that changed, and a copy heals it', () => {
+test('MainFile.open() detects every byte of main.state that changed, and a copy heals it', () => {
   const { disk, versions } = smallState();
   const path = `${DIRECTORY}/main.state`;
   const facts = factsOf(2);
@@ -213,7 +213,7 @@ test('MainFile.open() says when another program changed or replaced main.db', ()
   assert.equal(openState(disk).problem, 'main.state is missing');
 });
 
-test('MainFile.read() never gives a row that another program changed', () => {
+test('MainFile.read() never returns a row that another program changed', () => {
   const { disk, versions } = smallState();
   edit(disk, 'UPDATE t SET a = 2');
   const main = openState(disk);
@@ -232,7 +232,7 @@ test('MainFile.read() never gives a row that another program changed', () => {
 });
 
 for (const tables of [1, 500]) {
-  test(`MainFile.open() refuses a database of release 0.1 with ${tables} tables`, () => {
+  test(`MainFile.open() rejects a database of release 0.1 with ${tables} tables`, () => {
     const path = `${temporaryDirectory()}/main.db`;
     const database = new DatabaseSync(path);
     database.exec('PRAGMA journal_mode = wal; CREATE TABLE __quorlite_state (id)');
@@ -251,7 +251,7 @@ for (const tables of [1, 500]) {
   });
 }
 
-test('MainFile.hash() is that of all pages as the versions have them', () => {
+test('MainFile.hash() depends on the page contents, not on the checkpoint history', () => {
   const hashes = [[1, 5], [2, 3, 5], [5]].map((saved) => {
     const versions = new RecordedVersions(IMAGES);
     const main = openState(stateDisk());

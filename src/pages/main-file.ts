@@ -19,9 +19,9 @@ export interface SharedMainFile {
   readonly sums: SharedArrayBuffer;
 }
 
-/** What `MainFile.hash` gives. */
+/** The result of `MainFile.hash`. */
 export interface StateHash {
-  /** The version of all pages. */
+  /** The Raft index of the state. */
   readonly index: number;
   /** SHA-256 of all pages, 64 hexadecimal digits. */
   readonly hash: string;
@@ -39,18 +39,18 @@ export interface StateHash {
  * });
  * ```
  *
- * All of it happens in pieces, on later turns. After an error with the code `disk` the node must
- * stop; after `disk-full` the last checkpoint stands, and the next one may work.
+ * All operations are asynchronous. After an error with the code `disk` the node must
+ * stop; after `disk-full` the last checkpoint stays valid, and the next one may succeed.
  */
 export class MainFile implements BaseFile {
-  /** Makes durable what must not be older than the database. */
+  /** Runs before each checkpoint, to save data that must not be older than the database. */
   beforeCheckpoint: () => Task<void> = function* nothing() {};
   readonly #directory: StateDirectory;
   readonly #state: LiveState;
   readonly #changes: TaskMutex;
   #failure: QuorliteError | null = null;
   readonly #closing: Cancellation = { cancelled: false };
-  /** Of the state that is here: it ends when a copy is installed. */
+  /** Cancelled when an installed copy replaces the current state. */
   #life: Cancellation = { cancelled: false };
 
   /** Use `open`. */
@@ -61,8 +61,8 @@ export class MainFile implements BaseFile {
   }
 
   /**
-   * Opens the state in the directory `path`, which must exist. What a crash interrupted is finished
-   * or undone first.
+   * Opens the state in the directory `path`, which must exist. It first completes or rolls back any
+   * checkpoint that a crash interrupted.
    *
    * @throws {QuorliteError} to `done`: `wrong-version` for a state of release 0.1, `disk`
    */
@@ -78,12 +78,12 @@ export class MainFile implements BaseFile {
     });
   }
 
-  /** What `main.db` is a checkpoint of; null when there is no usable state. */
+  /** Index, digest and metadata of the last checkpoint, or null if there is no usable state. */
   get mark(): StateMark | null {
     return this.#state.mark;
   }
 
-  /** Why the state that is there cannot be used, and a copy is needed; null: nothing is wrong. */
+  /** Why the state on disk is unusable and a copy is needed, or null if there is no problem. */
   get problem(): string | null {
     return this.#state.problem;
   }
@@ -107,7 +107,7 @@ export class MainFile implements BaseFile {
 
   /**
    * Makes the newest committed version durable, with `facts` about it. Readers on other threads are
-   * not disturbed. Gives the mark of the checkpoint.
+   * not disturbed. `done` receives the mark of the checkpoint.
    */
   checkpoint(versions: VersionedPages, facts: StateFacts, done: Done<StateMark>): void {
     const pages = new PinnedPages(versions, this.#life);
@@ -119,8 +119,8 @@ export class MainFile implements BaseFile {
   }
 
   /**
-   * Writes a copy of the newest committed version to the new file `path`, durably. Checkpoints go
-   * on meanwhile.
+   * Writes a copy of the newest committed version to the new file `path`, durably. Checkpoints
+   * continue meanwhile.
    */
   writeCopy(
     path: string,
@@ -136,9 +136,9 @@ export class MainFile implements BaseFile {
   }
 
   /**
-   * Puts the state of the copy in `path` in the place of this one, and resets `versions` to it. A
-   * crash leaves the old state or the new one, an error the one that `mark` tells. The copy is
-   * checked completely, and stays.
+   * Replaces the state with the copy in `path`, and resets `versions` to it. A crash leaves either
+   * the old or the new state; after an error, `mark` says which. The copy is fully verified, and is
+   * not deleted.
    *
    * @throws {QuorliteError} to `done`: `corrupt`, `wrong-version` with nothing changed
    */
@@ -149,7 +149,7 @@ export class MainFile implements BaseFile {
     );
   }
 
-  /** Reads all of `main.db`. Checkpoints wait for it. */
+  /** Verifies and hashes all of `main.db`. Checkpoints wait until it is done. */
   hash(done: Done<StateHash>): void {
     const { clock } = this.#directory;
     const hash = function* (this: MainFile): Task<StateHash> {
@@ -158,7 +158,7 @@ export class MainFile implements BaseFile {
     this.#run(this.#change(hash.bind(this)), done);
   }
 
-  /** Closes the file. What is under way is given up, and calls nothing any more. */
+  /** Closes the file. Running operations are cancelled, and their callbacks are not called. */
   close(): void {
     this.#closing.cancelled = true;
     this.#state.close();
@@ -168,7 +168,7 @@ export class MainFile implements BaseFile {
     runTask(task, this.#closing, done);
   }
 
-  /** Runs one change of the files after the other, and none after a failure of the disk. */
+  /** Runs changes to the files one at a time, and rejects them after a disk failure. */
   *#change<T>(task: () => Task<T>, pages: PinnedPages | null = null): Task<T> {
     try {
       return yield* this.#changes.pass(() => {
@@ -218,7 +218,7 @@ export class MainFile implements BaseFile {
     if (mark !== null) versions.checkpointed(mark.index);
   }
 
-  /** Tells `versions` which pages of `main.db` will be others, or cut off. */
+  /** Tells `versions` which pages of `main.db` will be overwritten or truncated. */
   *#preserve(versions: VersionedPages, changed: readonly number[], pageCount: number): Task<void> {
     const pages = changed.filter((page) => page <= pageCount);
     for (let page = pageCount + 1; page <= this.pageCount; page++) pages.push(page);

@@ -2,20 +2,20 @@ import { decodeText } from '../base/bytes.ts';
 import { PAGE_BYTES } from './base-file.ts';
 import type { StateDirectory } from './state-directory.ts';
 
-/** The table that release 0.1 made before any other in every database. */
+/** The first table that release 0.1 created in every database. */
 const TABLE = '__quorlite_state';
 
-/** The kind of a page that leads to others (https://www.sqlite.org/fileformat.html#b_tree_pages). */
+/** Type of an interior b-tree page (https://www.sqlite.org/fileformat.html#b_tree_pages). */
 const INTERIOR = 5;
 const HEADER_BYTES = 100;
 const FIRST_CELL_AT = 12;
-/** No tree is that high; a damaged one may lead in circles. */
+/** Depth limit. No valid b-tree is this deep, but a damaged one may contain a cycle. */
 const LEVELS_MAX = 20;
 
-/** The table's row in the schema is among these first bytes of a log that never ended. */
+/** In a WAL that was never checkpointed, the table's schema row is within this many bytes. */
 const LOG_BYTES = 16 * PAGE_BYTES;
 
-/** Whether `main.db` is of release 0.1. */
+/** Whether `main.db` was written by release 0.1. */
 export function isOfOldRelease(directory: StateDirectory): boolean {
   // The first table of a schema is in its leftmost leaf.
   let page = readPart(directory, 'main.db', { at: 0, bytes: PAGE_BYTES });

@@ -1,15 +1,15 @@
 import { PAGE_BYTES } from './base-file.ts';
 import { SpillFile } from './spill-file.ts';
 
-/** Where contents of pages are, to be posted to other threads. */
+/** The storage of page contents, in a form that can be posted to other threads. */
 export interface SharedContents {
   readonly memory: SharedArrayBuffer;
   readonly spillPath: string;
 }
 
 /**
- * Contents of pages by place. Places below `memoryPlaces` are pages of shared memory, the others
- * are pages of a temporary file. A *position* is a place times 4096 and an offset in the page.
+ * Page contents by slot number. Slots below `memoryPlaces` are in shared memory, the others in a
+ * temporary file. A *position* is the slot number times 4096 plus an offset in the page.
  */
 export class PageContents {
   readonly memoryPlaces: number;

@@ -1,26 +1,26 @@
 /**
- * Which versions of each page there are, in shared memory. One thread, the owner, changes the
- * index; any thread looks into it without locks.
+ * An index of the versions of each page, in shared memory. One thread, the owner, changes it; any
+ * thread reads it without locks.
  *
- * The content of a page version lies in a *place*, a number: see `places.ts`. `heads` has the place
- * of the newest version of each page, 0 for none; a place's record leads to the next older one.
+ * Each page version is stored in a numbered *slot*; see `places.ts`. `heads` holds the slot of the
+ * newest version of each page, or 0. A slot's record points to the next older version.
  *
- * A record is complete before `Atomics.store` links its place. It stays as it is until no reader
- * can be looking at it any more (`quarantine.ts`), also after the place was unlinked: a reader that
- * stands on it still finds its way to older versions.
+ * A record is complete before `Atomics.store` links its slot. Even after unlinking, it stays
+ * unchanged until no reader can be using it (`quarantine.ts`), so that a reader can still follow it
+ * to older versions.
  *
- * Both buffers grow with what is used. Their views are made anew when a number lies beyond them.
+ * Both buffers grow on demand. Their views are recreated when an index is out of range.
  */
 
 import { assert } from '../base/assert.ts';
 
-/** Databases have up to 64 GiB. */
+/** Limits a database to 64 GiB. */
 export const PAGES_MAX: number = 2 ** 24;
 
-/** Places of memory and of the temporary file together: 128 GiB. */
+/** Maximum number of slots in memory and in the temporary file together: 128 GiB. */
 const PLACES_MAX = 2 ** 25;
 
-/** A record: version and witness, which are doubles, then older place, page, saved: integers. */
+/** A record has two doubles (version, witness) and three integers (older slot, page, saved). */
 const RECORD_BYTES = 32;
 const DOUBLES = RECORD_BYTES / 8;
 const INTEGERS = RECORD_BYTES / 4;
@@ -35,7 +35,7 @@ export interface SharedIndex {
   readonly records: SharedArrayBuffer;
 }
 
-/** Buffers for a new, empty index. Only what is used of them costs memory. */
+/** Creates the buffers of an empty index. They grow on demand. */
 export function makeIndex(): SharedIndex {
   return {
     heads: new SharedArrayBuffer(4096, { maxByteLength: 4 * (PAGES_MAX + 1) }),
@@ -43,7 +43,7 @@ export function makeIndex(): SharedIndex {
   };
 }
 
-/** Finds page versions, on any thread; what changes something is for the owner alone. */
+/** Finds page versions on any thread. Only the owner thread may change the index. */
 export class PageIndex {
   readonly share: SharedIndex;
   #heads: Int32Array<SharedArrayBuffer>;
@@ -83,7 +83,7 @@ export class PageIndex {
     return Atomics.load(this.#integers, place * INTEGERS + OLDER);
   }
 
-  // From here on: only the owner.
+  // Only the owner thread may use the members below.
 
   /** The page whose content lies in `place`; 0 for an unused place. */
   page(place: number): number {
@@ -140,12 +140,12 @@ export class PageIndex {
     Atomics.store(this.#integers, last * INTEGERS + OLDER, place);
   }
 
-  /** Takes `place` out of the versions of its page. Readers may still look at it. */
+  /** Removes `place` from its page's version list. Readers may still be using it. */
   unlink(place: number): void {
     this.#redirect(place, this.older(place));
   }
 
-  /** Lets the version in `place` lie in the place `by` from now on. */
+  /** Replaces `place` with the slot `by` in its page's version list. */
   replace(place: number, by: number): void {
     this.#describe(by, this.version(place), this.older(place));
     this.setWitness(by, this.witness(place));
@@ -160,7 +160,7 @@ export class PageIndex {
     this.setSaved(place, false);
   }
 
-  /** Lets whatever leads to `place` lead to `to`. */
+  /** Changes the link that points to `place` so that it points to `to`. */
   #redirect(place: number, to: number): void {
     const page = this.page(place);
     let newer = this.head(page);
@@ -169,7 +169,7 @@ export class PageIndex {
       return;
     }
     for (let next = this.older(newer); next !== place; next = this.older(newer)) {
-      assert(next !== 0, () => `Place ${place} is no version of page ${page}`);
+      assert(next !== 0, () => `Place ${place} is not a version of page ${page}`);
       newer = next;
     }
     Atomics.store(this.#integers, newer * INTEGERS + OLDER, to);

@@ -16,10 +16,10 @@ export class PageReader implements State {
   readonly #pin: ReaderPin;
   readonly #view: PageView;
   readonly #contents: PageContents;
-  /** `begin` without `end`. */
+  /** Number of `begin` calls without a matching `end`. */
   #holds = 0;
 
-  /** `number` is from `PageVersions.readers.add()`, for this reader alone; so is `base`. */
+  /** `number` comes from `PageVersions.readers.add()`. Neither it nor `base` may be shared. */
   constructor(share: SharedPages, number: number, base: BaseFile) {
     this.#pin = new ReaderPin(share.control, number);
     this.#contents = new PageContents(share);
@@ -37,7 +37,7 @@ export class PageReader implements State {
 
   /**
    * Pins the newest committed state, or `at`, which the owner keeps pinned meanwhile. Returns its
-   * version. Within another `begin` it stays with that one's state.
+   * version. A nested `begin` keeps the state of the outer call.
    */
   begin(at?: State): number {
     if (this.#holds++ === 0) {
@@ -62,7 +62,7 @@ export class PageReader implements State {
     try {
       this.#view.read(offset, length, into, at);
     } catch (error) {
-      // What a lost state is read from may be overwritten.
+      // If the pin was revoked, the page may have been overwritten: report that instead.
       this.#check();
       throw error;
     }

@@ -2,12 +2,12 @@
  * The checksum of each page of `main.db`, in shared memory. One thread, the owner, changes them
  * together with the file; any thread checks what it reads.
  *
- * A checksum is the CRC-32 of the page as the page versions have it (`first-page.ts`): replicas
+ * A checksum is the CRC-32 of the page in its in-memory form (`first-page.ts`): replicas
  * with the same content have the same checksums.
  *
  * While the owner writes to the file, between `begin` and `end`, a page that was just read and its
- * checksum may not fit together. Both raise `moment`, so it is odd in between: a reader that finds
- * a difference tries again until it has seen it in one even moment.
+ * checksum may not match. Both calls increment `moment`, so it is odd in between: a reader that
+ * finds a mismatch retries, unless `moment` was even and unchanged during its read.
  */
 import { checksum } from '../storage/crc.ts';
 import { type FirstPage, fromDisk } from './first-page.ts';
@@ -20,10 +20,10 @@ const STAMP = 3;
 const FORMATS = 4;
 const COUNTER = 5;
 const VALID_FOR = 6;
-/** The checksum of page 1 is at 8. */
+/** The checksum of page n is the word at `SUMS + n`. */
 const SUMS = 7;
 
-/** Checksums of pages, and what else a thread must know to read them. */
+/** Page checksums, and the other metadata that a thread needs to read `main.db`. */
 export class PageSums {
   /** Can be posted to other threads. */
   readonly buffer: SharedArrayBuffer;
@@ -38,7 +38,7 @@ export class PageSums {
     return Atomics.load(this.#words, MOMENT);
   }
 
-  /** Another number: `main.db` is another file. Odd: it is being replaced. */
+  /** Changes whenever `main.db` is replaced, and is odd during the replacement. */
   get generation(): number {
     return Atomics.load(this.#words, GENERATION);
   }
@@ -60,14 +60,13 @@ export class PageSums {
   }
 
   /**
-   * Whether `bytes` are what `main.db` should have as `page`. Page 1 is turned into what the
-   * versions have.
+   * Whether `bytes` match the checksum of `page`. Page 1 is first converted to its in-memory form.
    */
   accepts(page: number, bytes: Uint8Array): boolean {
     return (page !== 1 || fromDisk(bytes, this.firstPage)) && checksum(bytes) === this.get(page);
   }
 
-  // From here on: only the owner.
+  // Only the owner thread may use the members below.
 
   set pageCount(pages: number) {
     this.#reserve(pages);
@@ -86,17 +85,17 @@ export class PageSums {
     Atomics.store(this.#words, SUMS + page, sum);
   }
 
-  /** The file is about to change. */
+  /** Signals to readers that the file is about to change. */
   begin(): void {
     Atomics.add(this.#words, MOMENT, 1);
   }
 
-  /** The file and the checksums fit together again. */
+  /** Signals to readers that the file and the checksums match again. */
   end(): void {
     Atomics.add(this.#words, MOMENT, 1);
   }
 
-  /** Takes checksums of `other`, of pages `from` up to but not including `until`. */
+  /** Copies the checksums of `other` for pages `from` up to but not including `until`. */
   copy(other: PageSums, from: number, until: number): void {
     if (until <= from) return;
     this.#reserve(until - 1);
@@ -109,7 +108,9 @@ export class PageSums {
     return new Uint8Array(this.buffer, 4 * (SUMS + from), 4 * (until - from));
   }
 
-  /** `main.db` has the pages of `next`; their checksums are the same here up to `known`. */
+  /**
+   * Takes over the checksums and metadata of `next`. Those up to page `known` are already equal.
+   */
   adopt(next: PageSums, known: number): void {
     this.copy(next, known + 1, next.pageCount + 1);
     this.firstPage = next.firstPage;
@@ -117,8 +118,8 @@ export class PageSums {
   }
 
   /**
-   * `main.db` is another file, with the pages of `next`. No other thread reads a page until `then`
-   * is over: it takes the old state from those that read it.
+   * Switches to a new `main.db` with the checksums `next`. Other threads cannot read pages until
+   * `then` returns; `then` must revoke the pins on the old state.
    */
   replace(next: PageSums, then: () => void): void {
     Atomics.add(this.#words, GENERATION, 1);
@@ -142,7 +143,7 @@ export class PageSums {
     this.#refresh();
   }
 
-  // Atomics are ten times as slow on a view that grows by itself.
+  // Use a fixed-length view: Atomics are ten times slower on a length-tracking one.
   #refresh(): void {
     this.#words = new Uint32Array(this.buffer, 0, this.buffer.byteLength / 4);
   }

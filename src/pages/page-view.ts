@@ -2,23 +2,23 @@ import { type BaseFile, DamagedPage, PAGE_BYTES } from './base-file.ts';
 import type { PageContents } from './page-contents.ts';
 import type { PageIndex } from './page-index.ts';
 
-/** Where a view looks. */
+/** The sources that a `PageView` reads from. */
 export interface ViewSources {
   readonly index: PageIndex;
   readonly contents: PageContents;
   readonly base: BaseFile;
 }
 
-/** Told before a view looks for a page in the index, and after it has copied what it found. */
+/** A view calls `enter` before it looks up a page, and `leave` after it has copied the page. */
 export interface LookupGuard {
   enter(page: number): void;
   leave(): void;
 }
 
-/** For the thread that owns the index: nothing changes while it looks. */
+/** The thread that owns the index needs no guard: nothing changes during its lookups. */
 export const NO_GUARD: LookupGuard = { enter: () => {}, leave: () => {} };
 
-/** The database as of one version. Somebody must keep that version from being freed. */
+/** The database as of one version. The caller must keep that version pinned. */
 export class PageView {
   version: number = Number.POSITIVE_INFINITY;
   readonly #index: PageIndex;
@@ -36,15 +36,15 @@ export class PageView {
 
   /**
    * Copies `length` bytes of the database to `into`, from `at` on. They start at the byte `offset`
-   * and lie in one page. One that SQLite never wrote, as an unused page may be, is zeros.
+   * and lie in one page. A page that SQLite never wrote reads as zeros.
    *
    * @throws {DamagedPage}
    */
   read(offset: number, length: number, into: Uint8Array, at: number): void {
     if (this.#copy(offset, length, into, at)) return;
     const damage = this.#readBase(offset, length, into, at);
-    // Before main.db gets a newer version of a page, the older one is put into memory for those who
-    // still need it. So what was read is right only if there is still nothing in memory.
+    // Before a checkpoint overwrites a page of main.db, it copies the old version to memory for its
+    // readers. So the bytes from the file are valid only if memory still has no version.
     if (!this.#copy(offset, length, into, at) && damage !== null) throw damage;
   }
 

@@ -3,27 +3,27 @@ import type { DiskFile } from '../storage/disk.ts';
 import { pause, synced, type Task } from '../storage/task.ts';
 import { PAGE_BYTES } from './base-file.ts';
 
-/** Written in one turn of the event loop. */
+/** Bytes written in one turn of the event loop. */
 const PIECE_BYTES = 64 * PAGE_BYTES;
 
-/** The most that one `append` takes: a page with the header of a frame. */
+/** Maximum size of one `append`: a page plus a WAL frame header. */
 const APPEND_BYTES_MAX = PAGE_BYTES + 64;
 
 /**
- * Synced this often: the last sync is short, and syncs of others on the same file system have
- * little of ours to wait for.
+ * The file is synced after this many bytes. That keeps the final sync short, and avoids delaying
+ * other syncs on the same file system.
  */
 export const SYNC_EVERY_BYTES: number = 8 * 1024 * 1024;
 
-/** Those that nobody has anything in: many databases write a few pages each. */
+/** Pool of unused buffers, because many databases write only a few pages each. */
 const spares: Uint8Array[] = [];
 const SPARES_MAX = 4;
 
-/** Writes a long run of bytes to a file, a piece a turn. */
+/** Writes a large amount of data to a file, one piece per turn of the event loop. */
 export class PieceWriter {
   readonly clock: Clock;
   readonly #file: DiskFile;
-  /** Null when there is nothing in it. */
+  /** The write buffer, or null while no bytes are buffered. */
   #piece: Uint8Array | null = null;
   #length = 0;
   #position: number;
@@ -40,14 +40,14 @@ export class PieceWriter {
     return this.#length > PIECE_BYTES - APPEND_BYTES_MAX;
   }
 
-  /** Copies `bytes`, a page and a frame's header at most. */
+  /** Buffers a copy of `bytes`, which must not exceed `APPEND_BYTES_MAX`. */
   append(bytes: Uint8Array): void {
     this.#piece ??= spares.pop() ?? new Uint8Array(PIECE_BYTES);
     this.#piece.set(bytes, this.#length);
     this.#length += bytes.length;
   }
 
-  /** Writes what was appended, and lets others have their turn. */
+  /** Writes the buffered bytes, and yields to the event loop. */
   *flush(): Task<void> {
     const piece = this.#piece;
     if (piece !== null) {

@@ -5,18 +5,20 @@ export interface Pin extends State {
   release(): void;
 }
 
-/** Which states somebody can see: what readers and the owner have pinned, and the committed one. */
+/**
+ * Tracks the visible states: the committed one, and those pinned by readers or the owner thread.
+ */
 export class Pins {
   readonly #readers: Readers;
   readonly #owned = new Set<State>();
-  /** What `collect` found, by version. */
+  /** The states that `collect` found, sorted by version. */
   readonly #states: State[] = [];
 
   constructor(readers: Readers) {
     this.#readers = readers;
   }
 
-  /** Pins a state for the owner of the index. Nobody takes such a pin away. */
+  /** Pins a state for the thread that owns the index. Such a pin is never revoked. */
   pin({ version, pageCount }: State): Pin {
     const pin = { version, pageCount, release: () => void this.#owned.delete(pin) };
     this.#owned.add(pin);
@@ -35,7 +37,7 @@ export class Pins {
     return false;
   }
 
-  /** Looks at all pins again. */
+  /** Rebuilds the list of pinned states. */
   collect(committed: State): void {
     this.#states.length = 0;
     this.#add(committed);

@@ -1,9 +1,9 @@
 /**
- * Gives out places for contents of pages (`page-contents.ts`). There is a fixed amount of memory.
- * When it is used up, what was not used for longest is moved to the temporary file, or given up if
- * main.db has it too: their owner decides.
+ * Allocates slots for page contents (`page-contents.ts`) from a fixed amount of memory. When memory
+ * runs out, the `PlacesOwner` moves the least recently used pages to the temporary file, or evicts
+ * them if main.db has the same content.
  *
- * Place 0 is a page of zeros. 1 and 2 are for passing use.
+ * Slot 0 is a page of zeros. Slots 1 and 2 are scratch space.
  */
 
 import { assert } from '../base/assert.ts';
@@ -11,28 +11,28 @@ import { PAGE_BYTES } from './base-file.ts';
 import { PageContents, type SharedContents } from './page-contents.ts';
 import type { PageIndex } from './page-index.ts';
 
-/** Places that are never given out. */
+/** Reserved slots, which are never allocated. */
 export const PLACE = { zeros: 0, old: 1, new: 2 } as const;
 const FIRST_PLACE = 3;
 
-/** The part of the memory that is kept free: a page that is given up may be free only later. */
+/** Fraction of memory that is kept free, because an evicted page may not be reusable at once. */
 const RESERVE = 1 / 8;
 
-/** While less is free, room is made once in so many times that a page is taken. */
+/** While free memory is below the reserve, eviction runs once per this many allocations. */
 const TAKES_PER_LOOK = 16;
 
-/** Given back to the disk at once: a gigabyte takes half a second. */
+/** Maximum bytes truncated from the temporary file at once; a gigabyte takes half a second. */
 const TRIM_BYTES = 67_108_864;
 
-/** Who uses the places. */
+/** Callbacks through which the allocator frees memory. */
 export interface PlacesOwner {
-  /** Frees what nobody needs any more. */
+  /** Frees the slots that are no longer needed. */
   reclaim(): void;
-  /** Gives up `place`, a page of memory, if main.db has the same content. */
+  /** Evicts `place`, a page of memory, if main.db has the same content. */
   evict(place: number): boolean;
-  /** Gives up `place`, a page of memory that is in use; it may have to `spill` it. */
+  /** Releases the memory slot `place`, moving its content to the temporary file if necessary. */
   vacate(place: number): void;
-  /** No memory is left: frees what was given up, whoever looks at it. */
+  /** Called when no memory is left. Frees all released slots, even if readers are using them. */
   insist(): void;
 }
 
@@ -41,16 +41,16 @@ export class Places {
   readonly contents: PageContents;
   readonly #index: PageIndex;
   readonly #owner: PlacesOwner;
-  /** Places of memory and of the file that are free. Those used last are taken first. */
+  /** Free slots in memory and in the file. The most recently freed are reused first. */
   readonly #freeMemory: number[] = [];
   readonly #freeSpill: number[] = [];
-  /** Up to here memory was used, and up to here the file has places. */
+  /** The first never-used slot in memory, and the first slot past the end of the file. */
   #memoryEnd: number = FIRST_PLACE;
   #spillEnd: number;
-  /** Which pages of memory were used since `#hand` was there. */
+  /** Clock algorithm: marks the memory slots that were used since `#hand` last passed them. */
   readonly #recent: Uint8Array;
   #hand: number = FIRST_PLACE;
-  /** From here on main.db may have what is in memory, and was not given up yet. */
+  /** The next slot to check for a page that can be evicted because main.db has it too. */
   #evicted: number;
   readonly #reserve: number;
   #takes = 0;
@@ -82,7 +82,7 @@ export class Places {
     return this.#spillEnd;
   }
 
-  /** A page of memory for a content of `page`. */
+  /** Allocates a memory slot for a version of `page`. */
   take(page: number): number {
     const free = this.freeMemory;
     if (free === 0 || (free < this.#reserve && this.#takes++ % TAKES_PER_LOOK === 0)) {
@@ -96,7 +96,7 @@ export class Places {
     return place;
   }
 
-  /** Takes back a place that no reader can be looking at. */
+  /** Frees a slot. No reader may still be using it. */
   free(place: number): void {
     this.#index.setPage(place, 0);
     if (this.isMemory(place)) this.#freeMemory.push(place);
@@ -107,7 +107,7 @@ export class Places {
     }
   }
 
-  /** Gives the disk back some of what the temporary file does not need any more. */
+  /** Truncates up to `TRIM_BYTES` of unused space from the temporary file. */
   trim(): void {
     const length = (this.#spillEnd - this.contents.memoryPlaces) * PAGE_BYTES;
     this.contents.spill.trim(length, TRIM_BYTES);
@@ -124,12 +124,12 @@ export class Places {
     return to;
   }
 
-  /** main.db has more than before of what is in memory. */
+  /** Called after a checkpoint, which makes more pages evictable. */
   onSaved(): void {
     this.#evicted = FIRST_PLACE;
   }
 
-  /** The page whose content `place` has. */
+  /** Returns the number of the page stored in `place`. */
   pageIn(place: number): number {
     return this.#index.page(place);
   }
@@ -138,7 +138,7 @@ export class Places {
     return place < this.contents.memoryPlaces;
   }
 
-  /** Where in memory the content of `place` is: there, or in `passing` after reading it. */
+  /** Returns `place` if it is in memory. Otherwise loads it into `passing` and returns that. */
   load(place: number, passing: number): number {
     if (this.isMemory(place)) {
       this.#recent[place] = 1;
@@ -150,8 +150,8 @@ export class Places {
   }
 
   /**
-   * Gives up pages until enough are free: first what main.db has, then what was not
-   * used for longest.
+   * Evicts pages until the reserve is free: first those saved in main.db, then the least recently
+   * used.
    */
   #makeRoom(): void {
     const { memoryPlaces } = this.contents;
@@ -160,7 +160,7 @@ export class Places {
     for (; this.#evicted < memoryPlaces && missing > 0; this.#evicted++) {
       if (this.#recent[this.#evicted] === 0 && this.#owner.evict(this.#evicted)) missing--;
     }
-    // Twice around: the first time may find everything recently used.
+    // Two passes, because the first may find every page recently used.
     for (let step = 0; step < 2 * memoryPlaces && missing > 0; step++) {
       const place = this.#hand;
       this.#hand = place + 1 < memoryPlaces ? place + 1 : FIRST_PLACE;

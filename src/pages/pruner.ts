@@ -4,7 +4,7 @@ import type { Places } from './places.ts';
 import { Quarantine } from './quarantine.ts';
 import type { Readers, State } from './readers.ts';
 
-/** What a pruner works on. */
+/** Options of `Pruner`. */
 export interface PrunerOptions {
   readonly index: PageIndex;
   readonly readers: Readers;
@@ -12,8 +12,8 @@ export interface PrunerOptions {
 }
 
 /**
- * Frees the committed versions of pages that nobody can see any more. Of each page one version for
- * each pinned state is kept, however long that pin lasts and whatever was committed since.
+ * Frees committed page versions that no reader can see any more. It keeps at most one version of a
+ * page per pinned state, regardless of the pin's age and the number of later commits.
  */
 export class Pruner {
   readonly pins: Pins;
@@ -22,7 +22,7 @@ export class Pruner {
   readonly #places: Places;
   readonly #quarantine: Quarantine;
   #committed: State = { version: 0, pageCount: 0 };
-  /** Pages with an old version, by the pin that keeps it: the oldest one that sees it. */
+  /** Pages with an old version, keyed by the oldest pin that sees that version. */
   readonly #held = new Map<number, number[]>();
 
   constructor({ index, readers, places }: PrunerOptions) {
@@ -33,7 +33,7 @@ export class Pruner {
     this.#quarantine = new Quarantine(readers, (place) => places.free(place));
   }
 
-  /** Takes `committed` for what new readers see, and looks at all pins again. */
+  /** Sets the committed state, and refreshes the list of pins. */
   observe(committed: State): void {
     this.#committed = committed;
     this.pins.collect(committed);
@@ -52,7 +52,7 @@ export class Pruner {
       const pin = this.pins.find(page, version, until);
       if (pin === -1) this.remove(place);
       else {
-        // The newest version is looked at again when there is a newer one.
+        // The newest version needs no tracking: it is pruned when a newer one is committed.
         if (until !== Number.POSITIVE_INFINITY || page > pageCount) this.#hold(page, place, pin);
         oldest = place;
       }
@@ -65,19 +65,19 @@ export class Pruner {
     }
   }
 
-  /** Takes a version out of the index. Its place is free as soon as no reader looks at it. */
+  /** Removes a version from the index. Its slot is freed once no reader is using it. */
   remove(place: number): void {
     this.#index.unlink(place);
     this.retire(place);
   }
 
-  /** The same for a place that the index does not lead to any more. */
+  /** Like `remove`, for a slot that is already unlinked from the index. */
   retire(place: number): void {
     this.#quarantine.add(place, this.#index.page(place));
     this.#index.setPage(place, 0);
   }
 
-  /** Frees what was kept for pins that are gone by now. */
+  /** Frees the versions that were kept for pins that have since been released. */
   reclaim(): void {
     for (const [pin, pages] of this.#held) {
       if (this.pins.has(pin)) continue;
@@ -87,14 +87,14 @@ export class Pruner {
     this.#quarantine.release();
   }
 
-  /** Frees the places of all that was removed, even if a reader does not leave its lookup. */
+  /** Frees the slots of all removed versions, even if a reader is stuck in a lookup. */
   insist(): void {
     this.#quarantine.insist();
   }
 
   /**
-   * Takes the oldest state that keeps versions alive away from its readers. False if there is none,
-   * or only such that the owner has pinned itself.
+   * Revokes the readers' pins on the oldest state that keeps old versions alive. Skips states that
+   * the owner thread has pinned. Returns false if there is no such state.
    */
   expelOldest(): boolean {
     let oldest = Number.POSITIVE_INFINITY;
@@ -109,8 +109,8 @@ export class Pruner {
   }
 
   /**
-   * Takes all states before `version` away from their readers, because of `reason`. That is thrown
-   * if the owner itself has pinned one.
+   * Revokes the readers' pins on all states before `version`. Throws `reason` instead if the owner
+   * thread has pinned such a state.
    */
   expelBefore(version: number, reason: Error): void {
     if (this.pins.isOwnedBefore(version)) throw reason;

@@ -1,11 +1,11 @@
 import type { Readers } from './readers.ts';
 
-/** After so many looks `insist` waits no longer. A lookup takes microseconds if its thread runs. */
+/** Number of checks after which `insist` revokes pins. A lookup normally takes microseconds. */
 const LOOKS_MAX = 1000;
 
 /**
- * Places that were taken out of the index while a reader was perhaps copying from them. Each is
- * free as soon as nobody looks for its page. How long a transaction lasts has no part in that.
+ * Slots that were removed from the index while a reader may have been copying from them. A slot is
+ * freed once no reader is looking up its page, even if transactions are still open.
  */
 export class Quarantine {
   readonly #readers: Readers;
@@ -19,7 +19,7 @@ export class Quarantine {
     this.#free = free;
   }
 
-  /** Takes in a place of `page` that no lookup that starts from now on can find. */
+  /** Adds a slot of `page`. It must already be unlinked, so that new lookups cannot find it. */
   add(place: number, page: number): void {
     this.#places.push(place);
     this.#pages.push(page);

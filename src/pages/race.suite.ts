@@ -1,6 +1,6 @@
 /**
- * Pages whose content tells what they are, so that a reader can judge each one it gets. Which pages
- * an entry changes, and how many there are then, follows from its version.
+ * Self-describing pages, so that a reader can verify each page that it reads. An entry's version
+ * determines which pages it changes and the resulting page count.
  */
 import { parentPort, workerData } from 'node:worker_threads';
 
@@ -10,7 +10,7 @@ import { PageReader } from './page-reader.ts';
 import { type SharedTestFile, TestFile } from './test-file.suite.ts';
 import type { SharedPages } from './versions.ts';
 
-/** What a thread is told. */
+/** The startup data of a reader thread. */
 export interface RaceTask {
   readonly share: SharedPages;
   readonly number: number;
@@ -21,7 +21,7 @@ export interface RaceTask {
   readonly reads: number;
 }
 
-/** What a thread has seen. */
+/** The results of a reader thread. */
 export interface RaceReport {
   readonly transactions: number;
   readonly pages: number;
@@ -70,7 +70,7 @@ export function judge(words: Int32Array, page: number, version: number): string 
     return `page ${page} of ${version}: got page ${isPage} of ${isVersion}, not of ${expected}`;
   }
   const pattern = words[2];
-  // Some of them, up to the last one: looking at all takes longer than reading the page.
+  // Sample the words, including the last: checking all would take longer than reading the page.
   for (let i = WORDS - 1; i > PAGE_COUNT_WORD; i -= 31) {
     if (words[i] !== pattern) return `page ${page} of ${version} is mixed`;
   }

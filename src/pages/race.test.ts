@@ -1,6 +1,6 @@
 /**
- * Readers against the owner of the page versions, without SQLite in between: it does little else
- * than to change the index. Runs longer with `HAMMER_SECONDS`, as `hammer.test.ts` does.
+ * Races readers against the thread that changes the page index, without SQLite in between.
+ * `HAMMER_SECONDS` makes it run longer, as in `hammer.test.ts`.
  */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -20,7 +20,7 @@ const SECONDS = Number(process.env['HAMMER_SECONDS'] ?? 1);
 const SEED = Number(process.env['HAMMER_SEED'] ?? 1);
 const TIMEOUT = { timeout: (SECONDS + 60) * 1000 };
 
-test('PageReader gets the right version of each page from ample memory', TIMEOUT, async () => {
+test('PageReader gets the right page versions when all fit in memory', TIMEOUT, async () => {
   const reports = await race({
     memoryPages: 4096,
     spillPagesMax: 2 ** 18,
@@ -29,7 +29,7 @@ test('PageReader gets the right version of each page from ample memory', TIMEOUT
   assert.ok(reports.every(({ late }) => late === 0));
 });
 
-test('PageReader gets the right version of each page from anywhere', TIMEOUT, async () => {
+test('PageReader gets the right page versions when they spill to disk', TIMEOUT, async () => {
   await race({ memoryPages: 64, spillPagesMax: 2 ** 18, reads: [1, 10, 100_000] });
 });
 

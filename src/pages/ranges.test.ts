@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { PAGE_BYTES } from './base-file.ts';
 import { RangeWriter, applyRanges, endOfRanges } from './ranges.ts';
 
-/** Three pages: what was, what is, and room for a result with a page on each side. */
+/** Holds the old page, the new page, and the result with a guard page on each side. */
 const memory = new SharedArrayBuffer(6 * PAGE_BYTES);
 const pages = Buffer.from(memory);
 const [OLD, NEW, RESULT] = [0, 1, 3];
@@ -40,7 +40,7 @@ function checkRoundTrip(): void {
   }
 }
 
-test('applyRanges() makes the new page of the old one, again and again', () => {
+test('applyRanges() turns the old page into the new one, and is idempotent', () => {
   const property = fc.property(page, page, edits, (before, other, changes) => {
     before.copy(pages, 0);
     other.copy(pages, PAGE_BYTES);
@@ -77,7 +77,7 @@ test('endOfRanges() accepts nothing that applyRanges() would write outside of th
   fc.assert(property, { numRuns: 20_000 });
 });
 
-test('endOfRanges() refuses what goes beyond the page or does not end', () => {
+test('endOfRanges() rejects ranges that exceed the page or are truncated', () => {
   assert.equal(endOfRanges(Uint8Array.of(1, 0, 7, 0), 0), 4);
   assert.equal(endOfRanges(Uint8Array.of(1, 0, 7), 0), -1);
   assert.equal(endOfRanges(Uint8Array.of(5, 0, 7, 0), 0), -1);

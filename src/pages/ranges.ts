@@ -8,32 +8,32 @@
  * of the range before or the start of the page. Both are integers, seven bits a byte, the lowest
  * first; a byte of 128 and more says that another one follows.
  *
- * Ranges say what the bytes are, not how they changed: applied twice they do the same as once.
+ * Ranges contain the new bytes, so applying them twice has the same effect as applying them once.
  */
 
 import { PAGE_BYTES } from './base-file.ts';
 
-/** More than one page can add: a range costs less than the equal bytes that end it save. */
+/** Upper bound on the output for one page: a range header costs less than the gap it skips. */
 const ADDED_BYTES_MAX = PAGE_BYTES + 64;
 
-/** Equal bytes that end a range. Fewer cost less than another range does. */
+/** This many unchanged bytes end a range. Including a shorter gap is cheaper than a new range. */
 const GAP_MIN = 4;
 
 const WORD_BYTES = 8;
 const PAGE_WORDS = PAGE_BYTES / WORD_BYTES;
 
-/** From this length on a call into Node copies faster than a loop. */
+/** Above this length, a native copy is faster than a loop. */
 const LOOP_BYTES_MAX = 48;
 
-/** Collects ranges between pages that lie in one piece of memory. */
+/** Encodes the changed byte ranges between pages in one shared buffer. */
 export class RangeWriter {
   /** Bytes written so far. */
   length = 0;
   readonly #memory: Buffer;
   readonly #words: BigInt64Array;
-  /** Not a Buffer: `slice` is to copy. */
+  /** Not a Buffer, because `Buffer.slice` does not copy. */
   #output = new Uint8Array(2 * ADDED_BYTES_MAX);
-  /** Where the page with the new content starts, and up to where its ranges were written. */
+  /** Offset of the new page in memory, and the end of its last written range. */
   #page = 0;
   #written = 0;
 
@@ -42,7 +42,7 @@ export class RangeWriter {
     this.#words = new BigInt64Array(memory);
   }
 
-  /** A copy of everything written since the last time. */
+  /** Returns a copy of everything written since the last call. */
   take(): Uint8Array<ArrayBuffer> {
     const bytes = this.#output.slice(0, this.length);
     this.length = 0;
@@ -58,7 +58,7 @@ export class RangeWriter {
     this.#output[this.length++] = rest;
   }
 
-  /** Makes room for one more page and what is said about it. */
+  /** Grows the output buffer, if needed, to hold one more page and its headers. */
   reserve(): void {
     if (this.length + ADDED_BYTES_MAX <= this.#output.length) return;
     const grown = new Uint8Array(2 * this.#output.length);
@@ -115,14 +115,14 @@ export class RangeWriter {
 }
 
 /**
- * Checks the ranges that start at `at`, which may be any bytes. Returns where they end, or -1 if
- * they do not end or go beyond a page.
+ * Validates the untrusted ranges that start at `at`. Returns their end offset, or -1 if they are
+ * truncated or exceed a page.
  */
 export function endOfRanges(bytes: Uint8Array, at: number): number {
   let next = at;
   let written = 0;
   while (next < bytes.length) {
-    // Beyond the end there is nothing, which counts as 0 here and fails at the loop's condition.
+    // Bytes past the end read as 0; the loop condition then rejects the input.
     let length = bytes[next++] ?? 0;
     if (length === 0) return next;
     if (length >= 128) length += ((bytes[next++] ?? 0) - 1) * 128;
@@ -136,8 +136,8 @@ export function endOfRanges(bytes: Uint8Array, at: number): number {
 }
 
 /**
- * Writes the ranges that start at `at`, and were found in order, into the page that starts at the
- * byte `page` of `memory`. Returns where they end.
+ * Applies the validated ranges that start at `at` to the page at offset `page` of `memory`. Returns
+ * their end offset.
  */
 export function applyRanges(bytes: Uint8Array, at: number, memory: Buffer, page: number): number {
   let next = at;

@@ -4,13 +4,13 @@ import type { PageReader } from './page-reader.ts';
 import { READER_SETTINGS } from './settings.ts';
 
 /**
- * Page 1 counts changes at 24, and at 92 says for which count its number of pages is valid. SQLite
- * drops its cache when the counter is not what it was: here it is the version.
+ * Offsets of the change counter and the version-valid-for number in page 1. SQLite drops its cache
+ * when the counter changes, so this file reports the state's version in both.
  */
 const COUNTER_AT = 24;
 const VALID_FOR_AT = 92;
 
-/** A database file that can be read only, and does not change during a transaction. */
+/** A read-only database file that does not change during a transaction. */
 export class ReaderFile implements VirtualFile {
   readonly #heap: Heap;
   readonly #reader: PageReader;
@@ -80,7 +80,7 @@ export class ReaderFile implements VirtualFile {
     return length;
   }
 
-  /** Writes the version to `at`, if that is within what was read. */
+  /** Writes the version to `at`, if that is within the bytes that were read. */
   #putVersion(at: number, to: number, length: number): void {
     if (at < to || at + 4 > to + length) return;
     const { bytes } = this.#heap;

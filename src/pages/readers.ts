@@ -1,10 +1,10 @@
 /**
  * How readers on any thread and the owner of the page index agree, without locks, on what may be
  * freed. Everything here is 32-bit words read and written with `Atomics`, and plain doubles that
- * such a word vouches for.
+ * such a word guards.
  *
- * **Pins.** A commit writes the new state into the next of some cells, and then the number of that
- * commit into the word TICKET. A reader copies the state that TICKET leads to into its own line,
+ * **Pins.** A commit writes the new state into the next cell of a ring, and then the number of that
+ * commit into the word TICKET. A reader copies the state that TICKET points to into its cache line,
  * stores the number of its transaction beside it, and looks at TICKET again. If that is unchanged,
  * every later commit sees the pin before it frees anything. Otherwise the reader starts again.
  *
@@ -12,28 +12,28 @@
  * word LOOKUP, and 0 after it has copied the page. A place that was unlinked can be used again once
  * no reader is seen looking for its page.
  *
- * **Expulsion.** The owner can take a pin away: it replaces the transaction's number by 0. The
- * reader compares that number after each page that it copied, and drops the copy if it differs. So
- * whatever is freed or overwritten after that can do no harm.
+ * **Revocation.** The owner can revoke a pin: it replaces the transaction's number by 0. The reader
+ * compares that number after each page that it copied, and drops the copy if it differs. So the
+ * reader never uses a page that was freed or overwritten after the revocation.
  */
 
 import { assert } from '../base/assert.ts';
 
-/** A state of the database: the version, a raft index, and how many pages the file has in it. */
+/** A state of the database: its version (a Raft index) and its size in pages. */
 export interface State {
   readonly version: number;
   readonly pageCount: number;
 }
 
-/** `state` alone, to be posted to another thread. */
+/** Copies a state to a plain object that can be posted to another thread. */
 export function plainState({ version, pageCount }: State): State {
   return { version, pageCount };
 }
 
-/** Threads that can read one database at once, and states that are kept for readers. */
+/** Maximum readers of one database: reading threads plus states kept for read transactions. */
 const READERS_MAX = 128;
 
-/** Each reader has a line of its own: processors exchange memory by lines of 64 bytes. */
+/** Each reader has its own 64-byte cache line, to avoid false sharing. */
 const LINE_BYTES = 64;
 const LINE_WORDS = LINE_BYTES / 4;
 const LINE_DOUBLES = LINE_BYTES / 8;
@@ -44,23 +44,23 @@ const CELLS = 8;
 const FIRST_CELL = LINE_DOUBLES;
 const FIRST_READER = 3;
 
-/** In a reader's line: two words, and after them two doubles. */
+/** Layout of a reader's cache line: two words, followed by two doubles. */
 const TRANSACTION = 0;
 const LOOKUP = 1;
 const VERSION = 1;
 const PAGE_COUNT = 2;
 
-/** The owner's side. `control` is for the readers, to be posted to other threads. */
+/** The owner thread's side of the protocol. `control` is posted to the reader threads. */
 export class Readers {
   readonly control: SharedArrayBuffer = new SharedArrayBuffer(
     (FIRST_READER + READERS_MAX) * LINE_BYTES,
   );
   readonly #words = new Int32Array(this.control);
   readonly #doubles = new Float64Array(this.control);
-  /** Numbers that are in use. */
+  /** Reader numbers that are in use. */
   readonly #numbers: number[] = [];
 
-  /** Gives a new reader its number. */
+  /** Registers a new reader and returns its number. */
   add(): number {
     let number = 0;
     while (this.#numbers.includes(number)) number++;
@@ -69,7 +69,7 @@ export class Readers {
     return number;
   }
 
-  /** Forgets a reader whose thread has ended, whatever it was doing. */
+  /** Unregisters a reader that has stopped, and clears its pin and lookup. */
   remove(number: number): void {
     this.#numbers.splice(this.#numbers.indexOf(number), 1);
     const line = lineOf(number);
@@ -77,7 +77,7 @@ export class Readers {
     Atomics.store(this.#words, line * LINE_WORDS + LOOKUP, 0);
   }
 
-  /** Makes `state` what new transactions read. */
+  /** Publishes `state` as the state that new transactions read. */
   publish({ version, pageCount }: State): void {
     const ticket = (Atomics.load(this.#words, TICKET) + 1) | 0;
     const cell = cellOf(ticket);
@@ -86,7 +86,7 @@ export class Readers {
     Atomics.store(this.#words, TICKET, ticket);
   }
 
-  /** Calls `take` with what each reader has pinned. */
+  /** Calls `take` with the state that each reader has pinned. */
   forEachPin(take: (version: number, pageCount: number) => void): void {
     for (const number of this.#numbers) {
       const line = lineOf(number);
@@ -94,13 +94,13 @@ export class Readers {
       if (transaction === 0) continue;
       const version = this.#doubles[line * LINE_DOUBLES + VERSION] ?? 0;
       const pageCount = this.#doubles[line * LINE_DOUBLES + PAGE_COUNT] ?? 0;
-      // Another transaction by now: it looks at the ticket again, and so at all that was committed.
+      // The reader has moved on. It rechecks the ticket, so it will see the newest commit.
       if (Atomics.load(this.#words, line * LINE_WORDS + TRANSACTION) !== transaction) continue;
       take(version, pageCount);
     }
   }
 
-  /** Takes the pins of all readers away that have pinned a version from `from` to `to`. */
+  /** Revokes the pins of all readers on versions `from` to `to`, inclusive. */
   expel(from: number, to: number): void {
     for (const number of this.#numbers) {
       const line = lineOf(number);
@@ -113,7 +113,7 @@ export class Readers {
     }
   }
 
-  /** The pages that readers look for. What a reader copies without a pin does not count. */
+  /** Returns the pages that readers are looking up, ignoring readers without a pin. */
   lookups(): number[] {
     const pages: number[] = [];
     for (const number of this.#numbers) {
@@ -124,7 +124,7 @@ export class Readers {
     return pages;
   }
 
-  /** Takes the pins of all readers away that look for one of `pages`. */
+  /** Revokes the pins of all readers that are looking up one of `pages`. */
   expelLookups(pages: readonly number[]): void {
     for (const number of this.#numbers) {
       const word = lineOf(number) * LINE_WORDS;
@@ -137,15 +137,15 @@ export class Readers {
 }
 
 /**
- * A state that is kept between reads, as long as memory allows. What was read of it is true if it
- * `isHeld` after the read.
+ * A state that is kept between reads, as long as memory allows. A read is valid only if `isHeld` is
+ * still true after the read.
  */
 export interface KeptState extends State {
   readonly isHeld: boolean;
   release(): void;
 }
 
-/** One reader's side, on its own thread. `number` is from `Readers.add`. */
+/** One reader's side of the protocol, on its own thread. `number` is from `Readers.add`. */
 export class ReaderPin implements State {
   version = 0;
   pageCount = 0;
@@ -180,24 +180,24 @@ export class ReaderPin implements State {
     } while (at === undefined && Atomics.load(words, TICKET) !== ticket);
   }
 
-  /** Lets go of the state. */
+  /** Releases the pin. */
   end(): void {
     this.#transaction = 0;
     Atomics.store(this.#words, this.#line * LINE_WORDS + TRANSACTION, 0);
   }
 
-  /** False if the owner has taken the pin away: what was read since may be anything. */
+  /** False if the owner thread has revoked the pin. Data read since then is invalid. */
   get isHeld(): boolean {
     const word = Atomics.load(this.#words, this.#line * LINE_WORDS + TRANSACTION);
     return word === this.#transaction && word !== 0;
   }
 
-  /** Before it looks for `page` in the index. */
+  /** Call before looking up `page` in the index. */
   enter(page: number): void {
     Atomics.store(this.#words, this.#line * LINE_WORDS + LOOKUP, page);
   }
 
-  /** After it has copied what it found. */
+  /** Call after copying the page that was looked up. */
   leave(): void {
     Atomics.store(this.#words, this.#line * LINE_WORDS + LOOKUP, 0);
   }
@@ -207,7 +207,7 @@ function lineOf(number: number): number {
   return FIRST_READER + number;
 }
 
-/** Where the state of the commit `ticket` is, among the doubles. */
+/** Returns the index, in doubles, of the cell that holds the state of the commit `ticket`. */
 function cellOf(ticket: number): number {
   return FIRST_CELL + 2 * (ticket & (CELLS - 1));
 }

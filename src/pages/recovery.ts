@@ -10,7 +10,7 @@ import type { StateDirectory } from './state-directory.ts';
 import { readState, type StoredState } from './state-record.ts';
 import { StoredPages } from './stored-pages.ts';
 
-/** What a directory holds. */
+/** The result of `recover`. */
 export type Recovered =
   | { readonly kind: 'found'; readonly state: StoredState; readonly main: DiskFile }
   | { readonly kind: 'missing' }
@@ -49,7 +49,7 @@ export function* recover(directory: StateDirectory): Task<Recovered> {
   }
 }
 
-/** The state that `main` is of; the next one when it was committed. */
+/** Returns the state that matches `main`: `main.state.next` if committed, else `main.state`. */
 function* findState(directory: StateDirectory, main: DiskFile): Task<StoredState> {
   const next = yield* load(directory, 'main.state.next');
   const last = yield* load(directory, 'main.state');
@@ -75,7 +75,7 @@ function* load(
   const file = directory.open(name);
   try {
     const state = yield* readState(file, directory.clock, { hasPages: false });
-    // The process that wrote it may have ended before its sync.
+    // The process that wrote the file may have crashed before syncing it.
     if (!directory.isSettled) yield synced(file);
     return state;
   } catch (error) {
@@ -86,7 +86,7 @@ function* load(
   }
 }
 
-/** Moves the pages of a committed log into `main.db`; false where there is none of `next`. */
+/** Moves the pages of a committed WAL into `main.db`. Returns false if `next` has no WAL. */
 function* redoLog(directory: StateDirectory, next: PageSums, live: LiveFile): Task<boolean> {
   if (!directory.exists('main.db-wal')) return false;
   const log = directory.open('main.db-wal');
@@ -99,7 +99,7 @@ function* redoLog(directory: StateDirectory, next: PageSums, live: LiveFile): Ta
   }
 }
 
-/** Whether page 1 of `main` is that of the state with these checksums. */
+/** Whether page 1 of `main` matches `sums`. */
 function isOf(main: DiskFile, sums: PageSums): boolean {
   try {
     checkMain(main, sums);
@@ -110,7 +110,7 @@ function isOf(main: DiskFile, sums: PageSums): boolean {
   }
 }
 
-/** Page 1 has a stamp that changes with every checkpoint: it stands for all. */
+/** Checks the file size and page 1, whose stamp identifies the checkpoint. */
 function checkMain(main: DiskFile, sums: PageSums): void {
   const { pageCount } = sums;
   if (pageCount > 0) new StoredPages(main, sums).read(1, new Uint8Array(PAGE_BYTES), 0);
@@ -133,7 +133,7 @@ function* checkChanges(
   }
 }
 
-/** What is left of a checkpoint, or of somebody who looked into `main.db` with a shell. */
+/** Removes files left by an interrupted checkpoint, or by a sqlite3 shell that opened `main.db`. */
 function* removeRemains(directory: StateDirectory): Task<void> {
   if (directory.isSettled) return;
   directory.remove(['main.state.next', 'main.db.tmp', 'main.db-wal.tmp']);

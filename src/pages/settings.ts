@@ -4,20 +4,20 @@
  */
 export interface FixedSettings {
   readonly text: string;
-  /** Why the PRAGMA cannot be executed; null if it can. `value` is null when it only asks. */
+  /** Returns why the PRAGMA is rejected, or null if allowed. `value` is null for a query. */
   refuse(name: string, value: string | null): string | null;
 }
 
 const COMMON: Readonly<Record<string, readonly string[]>> = {
   page_size: ['4096'],
-  // Pages of a transaction may be written early: they are a draft.
+  // Writing pages before the commit is safe, because they only go to a draft.
   cache_spill: ['on', 'true', 'yes'],
-  // Nothing to sync: the log is what survives.
+  // No sync is needed: the Raft log provides durability.
   synchronous: ['off', '0', 'false', 'no'],
   temp_store: ['memory', '2', 'file', '1'],
 };
 
-/** For the connection that writes. It keeps its cache, because nobody else writes. */
+/** Settings of the write connection. It keeps its cache, because it is the only writer. */
 export const WRITER_SETTINGS: FixedSettings = fix({
   ...COMMON,
   locking_mode: ['exclusive'],
@@ -25,20 +25,20 @@ export const WRITER_SETTINGS: FixedSettings = fix({
   journal_mode: ['memory'],
 });
 
-/** For a `DetachedWriter`: what a long transaction needs besides its pages is in files as well. */
+/** Settings of a `DetachedWriter`. Long transactions keep journals and temporary data in files. */
 export const DETACHED_SETTINGS: FixedSettings = fix({
   ...COMMON,
-  // Before each transaction SQLite looks whether the file was changed.
+  // Before each transaction SQLite checks whether the file was changed.
   locking_mode: ['normal'],
   journal_mode: ['truncate'],
-  // To change it for a moment drops everything temporary.
+  // Other values are allowed because briefly changing this setting drops all temporary objects.
   temp_store: ['file', '1', 'memory', '2'],
 });
 
-/** For connections that read. Each transaction locks the file, and so pins a state. */
+/** Settings of read connections. Each transaction locks the file, and so pins a state. */
 export const READER_SETTINGS: FixedSettings = fix({ ...COMMON, locking_mode: ['normal'] });
 
-/** Takes the allowed values of each setting; the first is set. */
+/** Builds `FixedSettings` from the allowed values of each PRAGMA; the first value is applied. */
 function fix(values: Readonly<Record<string, readonly string[]>>): FixedSettings {
   const pragmas = Object.entries(values).map(([name, [value]]) => `PRAGMA ${name} = ${value};`);
   return {

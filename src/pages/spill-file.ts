@@ -3,11 +3,11 @@ import fs from 'node:fs';
 import { QuorliteError, messageOf } from '../base/errors.ts';
 
 /**
- * A temporary file for what memory has no room for. Nothing in it outlives the process, so it is
- * never synced. It is created by the first write and may be opened by path on any thread.
+ * A temporary file for data that does not fit in memory. Nothing in it outlives the process, so it
+ * is never synced. It is created by the first write and may be opened by path on any thread.
  */
 export class SpillFile {
-  /** Only this thread opens it: it has no name, so nothing is left of it when the thread dies. */
+  /** If true, the file is unlinked on creation: only this thread can use it, and it cannot leak. */
   isPrivate = false;
   readonly #path: string;
   #descriptor: number | null = null;
@@ -17,14 +17,14 @@ export class SpillFile {
     this.#path = path;
   }
 
-  /** Copies to `into`, from `at` on, what there is of `length` bytes. */
+  /** Reads up to `length` bytes at `position` into `into`, starting at `at`. */
   read(position: number, length: number, into: Uint8Array, at: number): void {
     this.#descriptor ??= this.#attempt('open', () => fs.openSync(this.#path, 'r'));
     const descriptor = this.#descriptor;
     this.#attempt('read', () => fs.readSync(descriptor, into, at, length, position));
   }
 
-  /** Writes `length` bytes of `from`, which start there at `at`. */
+  /** Writes `length` bytes of `from`, starting at `at`, to `position` in the file. */
   write(position: number, length: number, from: Uint8Array, at: number): void {
     this.#descriptor ??= this.#attempt('create', () => this.#create());
     const descriptor = this.#descriptor;
@@ -37,7 +37,7 @@ export class SpillFile {
     this.#length = Math.max(this.#length, position + length);
   }
 
-  /** Gives the disk back what lies beyond the first `length` bytes, but `bytesMax` at most. */
+  /** Shrinks the file toward `length` bytes, by at most `bytesMax`. */
   trim(length: number, bytesMax: number): void {
     const descriptor = this.#descriptor;
     if (descriptor === null || this.#length <= length) return;
@@ -45,13 +45,13 @@ export class SpillFile {
     this.#attempt('truncate', () => fs.ftruncateSync(descriptor, this.#length));
   }
 
-  /** Ends the use of the file on this thread. */
+  /** Closes this thread's file descriptor. */
   close(): void {
     if (this.#descriptor !== null) fs.closeSync(this.#descriptor);
     this.#descriptor = null;
   }
 
-  /** Removes the file, also one that an earlier process has left. */
+  /** Removes the file, even if an earlier process created it. */
   remove(): void {
     this.close();
     fs.rmSync(this.#path, { force: true });

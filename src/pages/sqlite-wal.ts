@@ -18,7 +18,7 @@ const VERSION = 3007000;
 const WORD = 4;
 const SALTS_AT = 16;
 
-/** Writes frames one after the other. Put a page into `page` before each. */
+/** Writes WAL frames in sequence. Fill `page` before each call of `append`. */
 export class WalWriter {
   /** The content of the next frame. */
   readonly page: Uint8Array;
@@ -29,7 +29,7 @@ export class WalWriter {
   #sum1 = 0;
   #sum2 = 0;
 
-  /** `stamp` tells this log from any other. */
+  /** `stamp` is used as the salt, which identifies this WAL. */
   constructor(writer: PieceWriter, stamp: number) {
     this.#writer = writer;
     this.page = this.#frame.subarray(FRAME_HEADER_BYTES);
@@ -45,8 +45,8 @@ export class WalWriter {
   }
 
   /**
-   * Appends `page` as the page of this number. The last frame commits: it tells how many pages the
-   * database has; the others tell 0.
+   * Appends `page` as the page `number`. `pageCount` is the database size for the last frame, which
+   * commits, and 0 for all other frames.
    */
   append(number: number, pageCount: number): void {
     this.#view.setUint32(0, number);
@@ -75,8 +75,8 @@ export class WalWriter {
 }
 
 /**
- * Reads the frames of a complete log one after the other. Their checksums are SQLite's affair:
- * whoever reads here knows what each page must be.
+ * Reads the frames of a complete WAL in sequence. It ignores the frame checksums, because the
+ * caller verifies each page against its own checksums.
  */
 export class WalReader {
   /** The content of the current frame. */
@@ -92,11 +92,11 @@ export class WalReader {
     this.page = this.#frame.subarray(FRAME_HEADER_BYTES);
   }
 
-  /** Goes on to the next frame; returns the number of its page, 0 at the end. */
+  /** Advances to the next frame; returns the number of its page, 0 at the end. */
   next(): number {
     if (this.#isOver || this.#file.read(this.#frame, this.#position) < FRAME_BYTES) return 0;
     this.#position += FRAME_BYTES;
-    // Behind the first commit there may be what somebody wrote with a shell.
+    // Stop at the first commit: a sqlite3 shell may have appended more frames.
     this.#isOver = this.#view.getUint32(WORD) !== 0;
     return this.#view.getUint32(0);
   }

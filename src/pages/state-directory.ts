@@ -13,12 +13,12 @@ export type StateFileName =
   | 'main.state'
   | 'main.state.next';
 
-/** Where a state is. */
+/** The location of a state on disk. */
 export interface StatePlace {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly path: string;
-  /** This process has closed the state there: everything is durable, and nothing is left over. */
+  /** True if this process closed the state earlier, so it is durable and needs no cleanup. */
   readonly isSettled?: boolean;
 }
 
@@ -48,7 +48,7 @@ export class StateDirectory implements StatePlace {
     return this.disk.open(this.pathOf(name), 'existing');
   }
 
-  /** An empty file in the place of the one that may be there. */
+  /** Creates an empty file, replacing any existing one. */
   create(name: StateFileName): DiskFile {
     this.remove([name]);
     return this.disk.open(this.pathOf(name), 'create');
@@ -58,14 +58,14 @@ export class StateDirectory implements StatePlace {
     this.disk.rename(this.pathOf(from), this.pathOf(to));
   }
 
-  /** Removes those that are there. */
+  /** Removes the named files, if they exist. */
   remove(names: readonly StateFileName[]): void {
     for (const name of names) {
       if (!this.exists(name)) continue;
       try {
         this.disk.remove(this.pathOf(name));
       } catch (error) {
-        // A shell that somebody closed has removed its log.
+        // A sqlite3 shell that exits may remove its WAL at the same moment.
         if (this.exists(name)) throw error;
       }
     }

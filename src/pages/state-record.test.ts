@@ -68,7 +68,7 @@ test('writeState() writes the bytes of version 1, and readState() understands th
   );
 });
 
-test('readState() says so when a newer release wrote the state', () => {
+test('readState() rejects a state that a newer release wrote', () => {
   const bytes = write(someState());
   assert.throws(() => read(bytes.with(bytes.length - 10, 2)), {
     code: 'wrong-version',

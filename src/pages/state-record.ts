@@ -1,6 +1,6 @@
 /**
- * What ends `main.state` and every copy: checksums of the pages, metadata, and a record of fixed
- * length that says what they are. The format to the byte is in docs/state.md.
+ * The trailer of `main.state` and of every copy: page checksums, metadata, and a fixed-length
+ * record that describes them. docs/state.md specifies the format.
  */
 import { assert } from '../base/assert.ts';
 import { ByteReader, ByteWriter, equalBytes } from '../base/bytes.ts';
@@ -13,7 +13,7 @@ import { PAGE_BYTES } from './base-file.ts';
 import { PageSums } from './page-sums.ts';
 import type { PieceWriter } from './piece-writer.ts';
 
-/** Format of the record and what stands before it. */
+/** Format version of the trailer. */
 const STATE_VERSION = 1;
 
 const RECORD_BYTES = 64;
@@ -25,27 +25,27 @@ const SUMS_PER_PIECE = PAGE_BYTES / 4;
 /** Pieces read in one turn of the event loop: a quarter of a megabyte. */
 const PIECES_PER_TURN = 64;
 
-/** What the owner of a state stores with it. */
+/** Data that the state machine stores with a checkpoint. */
 export interface StateFacts {
   /** 16 bytes. */
   readonly digest: Uint8Array;
-  /** Anything small: it is written with every checkpoint. */
+  /** Arbitrary bytes. Keep them small: every checkpoint writes them. */
   readonly metadata: Uint8Array;
 }
 
-/** Facts about a state, and which it is. */
+/** The digest and metadata of a state, with its index. */
 export interface StateMark extends StateFacts {
-  /** The version of all pages: a raft index. */
+  /** The Raft index of the state. */
   readonly index: number;
 }
 
-/** A state as files have it. */
+/** The mark and page checksums of a state, as stored on disk. */
 export interface StoredState {
   readonly mark: StateMark;
   readonly sums: PageSums;
 }
 
-/** Writes all that follows the pages. */
+/** Writes the trailer: page checksums, metadata and the final record. */
 export function* writeState(writer: PieceWriter, { mark, sums }: StoredState): Task<void> {
   const end = sums.pageCount + 1;
   let sum = 0;
@@ -63,7 +63,7 @@ export function* writeState(writer: PieceWriter, { mark, sums }: StoredState): T
 }
 
 /**
- * Reads what `writeState` wrote at the end of `file`, behind all pages or none.
+ * Reads the trailer at the end of `file`. `hasPages` says whether the pages precede it.
  *
  * @throws {QuorliteError} `corrupt`, `wrong-version`
  */
@@ -98,7 +98,7 @@ export function* readState(
   return { mark: { index: record.index, digest: record.digest, metadata }, sums };
 }
 
-/** The record without the checksum that it begins with. */
+/** Encodes the final record, without its leading checksum. */
 function encodeRecord({ mark, sums }: StoredState): Uint8Array {
   const { index, digest, metadata } = mark;
   assert(digest.length === DIGEST_BYTES, () => `The digest has ${digest.length} bytes`);
@@ -128,7 +128,7 @@ function decodeRecord(bytes: Uint8Array): Fields {
   const pageBytes = reader.u16();
   const coding = reader.u16();
   const version = reader.u16();
-  if (!equalBytes(reader.raw(MAGIC.length), MAGIC)) throw damaged('it does not end as one');
+  if (!equalBytes(reader.raw(MAGIC.length), MAGIC)) throw damaged('its magic number is wrong');
   if (version !== STATE_VERSION || coding !== 0 || pageBytes !== PAGE_BYTES) {
     throw new QuorliteError(
       'wrong-version',

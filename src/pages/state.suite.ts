@@ -1,4 +1,4 @@
-/** What the tests of states on disk share: the versions of a real database, and a look at it. */
+/** Helpers for tests of on-disk state: recorded versions of a real database, and checks. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -18,7 +18,7 @@ import type { PinnedVersion, VersionedPages } from './versioned-pages.ts';
 
 export const DIRECTORY = '/data/main';
 
-/** One for all disks and states of a test file. */
+/** The clock shared by all disks and states of a test file. */
 export const clock: TestClock = new TestClock();
 
 const root = fs.mkdtempSync(`${os.tmpdir()}/quorlite-pages-`);
@@ -29,7 +29,7 @@ export function temporaryDirectory(): string {
   return fs.mkdtempSync(`${root}/`);
 }
 
-/** All pages of a database after each of some transactions. */
+/** The pages of a database after each transaction in a series. */
 export type Images = readonly (readonly Uint8Array[])[];
 
 /**
@@ -79,10 +79,10 @@ export function someImages(seed: number, versions: number, rows = 3000): Images 
   return record(scripts);
 }
 
-/** Page versions that remember everything, and check what they are told. */
+/** A `VersionedPages` that keeps every version, and checks the calls that it receives. */
 export class RecordedVersions implements VersionedPages {
   committed = 0;
-  /** What main.db had when `preserve` was called. */
+  /** The pages for which `preserve` was called. */
   readonly preserved: Set<number> = new Set();
   onMain = 0;
   pins = 0;
@@ -140,7 +140,7 @@ export class RecordedVersions implements VersionedPages {
   }
 }
 
-/** What the tests store with a version. */
+/** The digest and metadata that tests store with a version. */
 export function factsOf(version: number): StateFacts {
   return {
     digest: new Uint8Array(16).fill(version),
@@ -155,7 +155,7 @@ export function stateDisk(): MemoryDisk {
   return disk;
 }
 
-/** Calls something that ends with `done`, and gives what it was told. */
+/** Runs a callback-style operation to completion, and returns its result. */
 export function settle<T>(work: (done: Done<T>) => void): T {
   const outcomes: Outcome<T>[] = [];
   work((outcome) => void outcomes.push(outcome));
@@ -190,8 +190,8 @@ export function checkPages(main: MainFile, versions: RecordedVersions): number {
 }
 
 /**
- * Checks that somebody who reads `version`, the one that `main` had when a checkpoint began, finds
- * every page: as it was, or kept in memory.
+ * Checks that a reader of `version`, the state of `main` before a checkpoint, can still read every
+ * page: it is either unchanged or preserved in memory.
  */
 export function checkOldPages(main: MainFile, versions: RecordedVersions, version: number): void {
   const into = new Uint8Array(PAGE_BYTES);
@@ -203,8 +203,8 @@ export function checkOldPages(main: MainFile, versions: RecordedVersions, versio
 }
 
 /**
- * Opens `main.db` as it lies on `disk` with a plain SQLite, and returns the version in it, 0 if
- * there is no file yet. What SQLite did to the files is done to `disk` too.
+ * Opens `main.db` from `disk` with standard SQLite, and returns its version, or 0 if the file is
+ * missing. SQLite's changes to the files are copied back to `disk`.
  */
 export function lookWithSqlite(disk: MemoryDisk, how: 'library' | 'shell' = 'library'): number {
   if (!disk.exists(`${DIRECTORY}/main.db`)) return 0;

@@ -9,7 +9,7 @@ import { StoredPages } from './stored-pages.ts';
 const OLD = new Uint8Array(PAGE_BYTES).fill(1);
 const NEW = new Uint8Array(PAGE_BYTES).fill(2);
 
-test('StoredPages.read() tries again while the owner writes, and gives what is whole', () => {
+test('StoredPages.read() retries during a concurrent write, and returns a whole page', () => {
   const sums = new PageSums();
   sums.set(2, checksum(OLD));
   sums.pageCount = 2;
@@ -42,7 +42,7 @@ test('StoredPages.read() tries again while the owner writes, and gives what is w
   }, new DamagedPage(2));
 });
 
-test('StoredPages.read() takes a page that the disk cannot read for damaged', () => {
+test('StoredPages.read() reports an unreadable page as damaged', () => {
   const sums = new PageSums();
   sums.pageCount = 3;
   const read = (): number => {

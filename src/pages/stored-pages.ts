@@ -2,7 +2,7 @@ import type { DiskFile } from '../storage/disk.ts';
 import { type BaseFile, DamagedPage, PAGE_BYTES } from './base-file.ts';
 import type { PageSums } from './page-sums.ts';
 
-/** The pages of a file with their checksums: no read gives anything but what was written. */
+/** Reads the pages of a file, and verifies each against its checksum. */
 export class StoredPages implements BaseFile {
   readonly #file: Pick<DiskFile, 'read'>;
   readonly #sums: PageSums;
@@ -30,7 +30,7 @@ export class StoredPages implements BaseFile {
     }
   }
 
-  /** False where the disk cannot read a sector: the page is as good as damaged. */
+  /** Returns false on a read error or a short read; the page then counts as damaged. */
   #readRaw(page: number): boolean {
     try {
       return this.#file.read(this.#bytes, (page - 1) * PAGE_BYTES) === PAGE_BYTES;

@@ -46,7 +46,7 @@ export class TestFile implements BaseFile {
 
   write(page: number, bytes: Uint8Array): void {
     Atomics.store(this.#sums, page, checksum(bytes));
-    // In two pieces, so that others meet pages that are half old and half new.
+    // Write in two halves, so that readers can see a torn page.
     const half = PAGE_BYTES / 2;
     fs.writeSync(this.#descriptor, bytes, half, half, (page - 1) * PAGE_BYTES + half);
     fs.writeSync(this.#descriptor, bytes, 0, half, (page - 1) * PAGE_BYTES);
@@ -63,7 +63,7 @@ export class TestFile implements BaseFile {
   }
 }
 
-/** A checkpoint that lets other things happen before each page. The last one was of `saved`. */
+/** A checkpoint that yields before each page. `saved` is the version of the previous one. */
 export function* checkpointSteps(
   versions: PageVersions,
   file: TestFile,
@@ -85,7 +85,7 @@ export function* checkpointSteps(
   return pin.version;
 }
 
-/** A checkpoint at once. Returns its version. */
+/** Runs a whole checkpoint, and returns its version. */
 export function checkpoint(versions: PageVersions, file: TestFile, saved = 0): number {
   const steps = checkpointSteps(versions, file, saved);
   for (;;) {

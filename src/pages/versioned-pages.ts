@@ -5,12 +5,12 @@ import type { BaseFile } from './base-file.ts';
 /** A version that can be read until it is released. */
 export interface PinnedVersion {
   readonly version: number;
-  /** Pages of the database in it. */
+  /** Number of pages in this version of the database. */
   readonly pageCount: number;
   release(): void;
 }
 
-/** What the files of a state need of the page versions in memory; `PageVersions` has it. */
+/** The part of `PageVersions` that checkpoints and copies use. */
 export interface VersionedPages {
   /** Keeps the newest committed version readable until `release`. */
   pin(): PinnedVersion;
@@ -20,19 +20,19 @@ export interface VersionedPages {
   changedSince(version: number, until: number): readonly number[];
   /** `page` of `main.db` is about to be overwritten: keeps it for readers that still need it. */
   preserve(page: number): void;
-  /** `main.db` has every page as of `version`. */
+  /** Reports that `main.db` now contains every page as of `version`. */
   checkpointed(version: number): void;
-  /** `main.db` was replaced by that of another state. */
+  /** Reports that `main.db` was replaced with a different state. */
   reset(state: { readonly committed: number }): void;
 }
 
-/** All pages as of the version that was committed when this was made. */
+/** All pages as of the version that was committed when this object was created. */
 export class PinnedPages implements BaseFile {
   readonly #versions: VersionedPages;
   readonly #pin: PinnedVersion;
   readonly #life: Cancellation;
 
-  /** `life` is cancelled when the versions become those of another state. */
+  /** `life` is cancelled when `versions` is reset to a different state. */
   constructor(versions: VersionedPages, life: Cancellation) {
     this.#versions = versions;
     this.#pin = versions.pin();

@@ -60,7 +60,7 @@ class Pages {
   get used(): number {
     const { memoryShare, spilledBytes } = this.versions.usage;
     const { memory } = this.versions.share;
-    // Three pages of memory are never given out.
+    // Three pages of memory are reserved.
     return Math.round((memoryShare * memory.byteLength + spilledBytes) / PAGE_BYTES) - 3;
   }
 
@@ -96,7 +96,7 @@ test('PageReader sees one committed state from begin() to end()', () => {
   assert.equal(read(reader, 2), 1);
   pages.versions.commit(6);
   assert.equal(read(reader, 2), 1);
-  // One within another one sees the same.
+  // A nested `begin` sees the same state.
   assert.equal(reader.begin(), 5);
   reader.end();
   assert.equal(read(reader, 2), 1);
@@ -122,7 +122,7 @@ test('dropAfter() leaves the versions before it', () => {
   assert.throws(() => pages.versions.dropAfter(2), /committed/);
 });
 
-test('commit() frees what nobody sees, also under an older reader', () => {
+test('commit() frees invisible versions, even while an older reader is open', () => {
   const pages = new Pages({ memoryPages: 256 });
   pages.commit(1, 1, ALL);
   assert.equal(pages.used, 20);
@@ -132,7 +132,7 @@ test('commit() frees what nobody sees, also under an older reader', () => {
     pages.commit(version, version, [2, 3]);
     const young = pages.reader();
     young.begin();
-    // Pages 1 to 3 in three states at most, whatever came between.
+    // At most three versions of pages 1 to 3 are kept, however many commits happened.
     pages.commit(++version, version, [2, 3]);
     assert.equal(pages.used, 26);
     assert.equal(read(young, 2), version - 1);
@@ -153,7 +153,7 @@ test('commit() does not free a version that a reader may be looking at', () => {
   pin.begin();
   pages.commit(2, 2, [2, 3]);
   pin.enter(2);
-  // Nobody sees version 2, but the reader may be on its way through that of page 2 to version 1.
+  // Version 2 is invisible, but the reader may be traversing it to reach version 1 of page 2.
   pages.commit(3, 3, [2, 3]);
   assert.equal(pages.used, 7);
   pin.leave();
@@ -161,7 +161,7 @@ test('commit() does not free a version that a reader may be looking at', () => {
   assert.equal(pages.used, 6);
 });
 
-test('apply() goes on when a reader never ends its lookup, and that reader fails', () => {
+test('apply() continues when a reader never ends its lookup, and that reader fails', () => {
   const pages = new Pages({ memoryPages: 16 });
   pages.commit(1, 1, [2, 3]);
   const { readers, share } = pages.versions;
@@ -179,7 +179,7 @@ test('PageReader looks into memory again after it has read main.db', () => {
   const pages = new Pages({ memoryPages: 16 });
   pages.commit(1, 1, ALL);
   pages.checkpoint();
-  // Makes room by giving up pages that main.db has.
+  // This commit evicts pages that main.db also has.
   pages.commit(2, 2, ALL.slice(0, 10));
   const { versions, file } = pages;
   const page = ALL.findLast((number) => {
@@ -221,7 +221,7 @@ test('preserve() keeps a page of main.db although memory has a version of it', (
   versions.close();
   const reader = new PageReader(later.share, later.readers.add(), file);
   reader.begin();
-  // Both versions are newer than what the reader sees, which only main.db has.
+  // Both versions are newer than the reader's, which exists only in main.db.
   const entry = (version: number): void => {
     const memory = new SharedArrayBuffer(2 * PAGE_BYTES);
     Buffer.from(memory, PAGE_BYTES).fill(version);
@@ -255,7 +255,7 @@ test('PageReader reads pages beyond the end of a database that has shrunk since'
     [1, 1, 1, 1],
   );
   reader.end();
-  // What is beyond the end is free now.
+  // The truncated pages can be freed now.
   pages.versions.commit(4);
   assert.equal(pages.used, 10);
   pages.commit(5, 5, [11, 12], 12);
@@ -284,7 +284,7 @@ test('apply() needs no more memory than it was given', () => {
   );
 });
 
-test('apply() takes the oldest state from its readers when the disk has no room', () => {
+test('apply() revokes the oldest pin when the temporary file exceeds its limit', () => {
   const pages = new Pages({ memoryPages: 32, spillPagesMax: 30 });
   pages.commit(1, 1, ALL);
   const [oldest, old, young] = [pages.reader(), pages.reader(), pages.reader()];
@@ -330,7 +330,7 @@ test('apply() changes nothing when the body is malformed or a page is damaged', 
   assert.deepEqual([...page.subarray(0, 2)], [99, 1]);
 });
 
-test('reset() forgets everything, and fails those who still read', () => {
+test('reset() discards all versions, and open readers fail', () => {
   const pages = new Pages();
   pages.commit(1, 1, ALL);
   pages.apply(2, 2, ALL);

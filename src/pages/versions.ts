@@ -14,25 +14,25 @@ import { type KeptState, ReaderPin, Readers, type State } from './readers.ts';
 import { WRITER_SETTINGS } from './settings.ts';
 import { WriterFile } from './writer-file.ts';
 
-/** What page versions begin with. */
+/** Options of `PageVersions`. */
 export interface PageVersionsOptions {
   readonly base: BaseFile;
-  /** The raft index that `base` stands at. */
+  /** The Raft index of the state in `base`. */
   readonly committed: number;
-  /** A file for what memory has no room for. One that is there is removed. */
+  /** Temporary file for pages that do not fit in memory. An existing file is removed. */
   readonly spillPath: string;
-  /** Memory for pages; only what is used costs anything. */
+  /** Memory for pages. Only the part in use takes physical memory. */
   readonly memoryBytes: number;
-  /** When the file has more, readers of the oldest states lose them. */
+  /** When the temporary file exceeds this size, the oldest readers lose their pins. */
   readonly spillBytesMax: number;
 }
 
-/** What a thread needs to read page versions. Plain data, to be posted. */
+/** The data that another thread needs to read page versions; it can be sent with `postMessage`. */
 export interface SharedPages extends SharedIndex, SharedContents {
   readonly control: SharedArrayBuffer;
 }
 
-/** How much there is to do for a checkpoint. */
+/** Statistics for deciding whether a checkpoint is due. */
 export interface PageUsage {
   /** Pages whose newest committed version is not in `main.db`. */
   readonly unsavedPages: number;
@@ -41,12 +41,12 @@ export interface PageUsage {
   readonly spilledBytes: number;
 }
 
-/** What one entry changed, and the state after it. */
+/** The pages that one entry changed, and the state after it. */
 interface Entry extends State {
   readonly pages: readonly number[];
 }
 
-/** States that may be kept for reads to come; threads that read have the other places. */
+/** Maximum states kept for read transactions. The other reader numbers are for threads. */
 const KEPT_MAX = 64;
 
 /** Bytes 28 to 31 of page 1; see https://www.sqlite.org/fileformat.html#in_header_database_size. */
@@ -57,8 +57,8 @@ const PAGE_COUNT_AT = 28;
  * index. This object belongs to one thread, the owner; `PageReader` reads on any thread.
  *
  * On the leader SQLite writes to the file of `openWriter`, `seal` makes the body of an entry out of
- * what was written, and `sealed` gives it its index. Elsewhere `apply` does the same from the body.
- * Readers see nothing of it before `commit`; until then `dropAfter` can undo it.
+ * what was written, and `sealed` gives it its index. On followers `apply` does the same from the
+ * body. Readers see no change before `commit`; until then `dropAfter` can undo it.
  *
  *     const body = versions.seal();
  *     if (body.length > 0) versions.sealed(propose(body));
@@ -75,16 +75,16 @@ export class PageVersions {
   readonly #draft: Draft;
   readonly #spilledMax: number;
   #committed: State;
-  /** What is not committed yet, oldest first. */
+  /** Uncommitted entries, oldest first. */
   readonly #entries: Entry[] = [];
   /** `main.db` has everything up to this version. */
   #saved: number;
   /** Pages of `main.db` that are being overwritten with a newer version. */
   readonly #overwritten = new Set<number>();
   readonly #integer = Buffer.alloc(4);
-  /** What `keep` has given and nobody has released. */
+  /** Number of states from `keep` that have not been released. */
   #keptCount = 0;
-  /** Counts changes that a writer's connection does not know of. */
+  /** Counts changes made outside the write connection, to detect a stale connection. */
   #changes = 0;
 
   constructor(options: PageVersionsOptions) {
@@ -138,26 +138,26 @@ export class PageVersions {
     return new WriterFile(heap, this.#draft, WRITER_SETTINGS, () => this.#changes === opened);
   }
 
-  /** Something was written since the last `seal`. */
+  /** Whether any page was written since the last `seal`. */
   get hasChanges(): boolean {
     return !this.#draft.isEmpty;
   }
 
   /**
-   * Makes the body of an entry out of all transactions since the last one; none may be open. Empty
-   * if nothing changed. A body that has reached `bytesMax` gets no further page: what is left comes
-   * with the next calls, and must be committed together with it.
+   * Encodes all transactions since the last entry as an entry body; none may be open. The body is
+   * empty if nothing changed. If it reaches `bytesMax`, further calls return the rest, and all
+   * these bodies must be committed together.
    */
   seal(bytesMax: number = Number.POSITIVE_INFINITY): Uint8Array<ArrayBuffer> {
     return this.#draft.seal(bytesMax);
   }
 
-  /** The last body is the entry `version`: what it has is an uncommitted version. */
+  /** Adds the pages of the last sealed body as the uncommitted version `version`. */
   sealed(version: number): void {
     this.#append(version, (take) => this.#draft.release(take));
   }
 
-  /** Forgets what was written and not sealed. The writer's connection must be closed before. */
+  /** Discards unsealed changes. The write connection must be closed first. */
   discard(): void {
     this.#changes++;
     this.#draft.restart(this.pageCount);
@@ -165,14 +165,14 @@ export class PageVersions {
   }
 
   /**
-   * Makes what the entry `version` changed an uncommitted version, on top of all others. The parts
+   * Applies the changes of the entry `version` as the newest uncommitted version. The parts
    * of a transaction are applied one by one, and committed together.
    *
    * @throws {QuorliteError} `corrupt` for a malformed body, with nothing changed
    * @throws {DamagedPage} with nothing changed
    */
   apply(version: number, body: Uint8Array): void {
-    assert(this.#draft.isEmpty, () => `Entry ${version} came while pages were written`);
+    assert(this.#draft.isEmpty, () => `Entry ${version} arrived with unsealed changes pending`);
     const malformed = `Cannot apply entry ${version}: its body is malformed`;
     if (!isBody(body, this.pageCount)) throw new QuorliteError('corrupt', malformed);
     const draft = this.#draft;
@@ -195,7 +195,7 @@ export class PageVersions {
     draft.restart(this.pageCount);
   }
 
-  /** Lets new readers see everything up to `version`, which stays for good. */
+  /** Makes all versions up to `version` permanent, and visible to new readers. */
   commit(version: number): void {
     const { version: before, pageCount: pagesBefore } = this.#committed;
     assert(version >= before, () => `Version ${version} was committed after ${before}`);
@@ -205,7 +205,7 @@ export class PageVersions {
     const pageCount = entries.at(-1)?.pageCount ?? pagesBefore;
     this.#publish({ version, pageCount });
     for (const { pages } of entries) for (const page of pages) this.#pruner.prune(page);
-    // Pages beyond the new end have no newer version, but nobody new sees them.
+    // Prune truncated pages too: they have no newer version, but new readers cannot see them.
     for (let page = pageCount + 1; page <= pagesBefore; page++) {
       if (this.#index.head(page) !== 0) this.#pruner.prune(page);
     }
@@ -214,8 +214,8 @@ export class PageVersions {
   }
 
   /**
-   * Forgets all versions after `version`, and what was not sealed. The writer's connection must be
-   * closed before.
+   * Discards all versions after `version`, and unsealed changes. The write connection must be
+   * closed first.
    */
   dropAfter(version: number): void {
     const { version: committed } = this.#committed;
@@ -230,8 +230,8 @@ export class PageVersions {
   }
 
   /**
-   * Keeps the committed state for reads to come, unless memory gets short. To be released once.
-   * Clients with a `share` of the places leave the others free.
+   * Keeps the committed state for later reads, unless memory runs low. Release it exactly once.
+   * Fails if the fraction `share` of `KEPT_MAX` states is already in use.
    *
    * @throws {QuorliteError} `overloaded`
    */
@@ -262,13 +262,13 @@ export class PageVersions {
     return this.#pruner.pins.pin(this.#committed);
   }
 
-  /** The same for the newest state, for a `DetachedWriter`. */
+  /** Like `pin`, but for the newest state, committed or not. Used for a `DetachedWriter`. */
   pinNewest(): Pin {
     return this.#pruner.pins.pin(this.#last);
   }
 
   /**
-   * Copies a page as of a pinned version to `into`, from `at` on; one that never was is zeros.
+   * Copies a page of a pinned version to `into` at `at`. A page never written reads as zeros.
    *
    * @throws {DamagedPage}
    */
@@ -292,10 +292,10 @@ export class PageVersions {
   }
 
   /**
-   * To be called before `page` of `main.db` is overwritten or cut off: keeps what is there for
-   * those who still need it.
+   * Call before `page` of `main.db` is overwritten or truncated. Copies its old content to memory
+   * if a pinned state needs it.
    *
-   * @throws {DamagedPage} when the page is damaged, and a pin of the owner's needs it
+   * @throws {DamagedPage} if the page is damaged and a pin of the owner thread needs it
    */
   preserve(page: number): void {
     this.#overwritten.add(page);
@@ -319,7 +319,7 @@ export class PageVersions {
     this.#pruner.prune(page);
   }
 
-  /** `main.db` has every page as of `version`, so memory can do without them. */
+  /** Reports that `main.db` has every page as of `version`, so these pages can be evicted. */
   checkpointed(version: number): void {
     this.#saved = version;
     this.#pruner.observe(this.#committed);
@@ -334,8 +334,8 @@ export class PageVersions {
   }
 
   /**
-   * `main.db` was replaced by that of another state. Whoever still reads the old one fails; threads
-   * that read must open the new file.
+   * Resets all versions after `main.db` was replaced. Reads of the old state fail, and reader
+   * threads must open the new file.
    */
   reset({ committed }: { readonly committed: number }): void {
     this.readers.expel(0, Number.POSITIVE_INFINITY);
@@ -350,7 +350,7 @@ export class PageVersions {
     this.discard();
   }
 
-  /** What tells whether a checkpoint is worth while. Looks at every page in memory. */
+  /** Statistics for deciding whether a checkpoint is due. Scans every page in memory. */
   get usage(): PageUsage {
     const { contents, freeMemory, spilled } = this.#places;
     return {
@@ -390,7 +390,7 @@ export class PageVersions {
     this.#entries.push({ version, pageCount, pages });
   }
 
-  /** What page 1 at `place` tells about the number of pages. */
+  /** Reads the page count from the header of page 1, which is stored in `place`. */
   #pageCountIn(place: number): number {
     this.#places.contents.read(place * PAGE_BYTES + PAGE_COUNT_AT, 4, this.#integer, 0);
     return this.#integer.readUInt32BE();
@@ -399,7 +399,7 @@ export class PageVersions {
   #reclaim(): void {
     this.#pruner.observe(this.#committed);
     this.#pruner.reclaim();
-    // One at a time: what a reader held is free only when all others have left their lookups.
+    // Revoke one pin at a time: its slots are freed only after other readers finish their lookups.
     if (this.#places.spilled > this.#spilledMax) this.#pruner.expelOldest();
   }
 
@@ -407,7 +407,7 @@ export class PageVersions {
     const index = this.#index;
     const page = index.page(place);
     if (page === 0 || this.#draft.placeOf(page) === place) return false;
-    // Every transaction begins with a look at page 1. Readers of older versions must find them.
+    // Keep page 1, which every transaction reads, and unsaved pages or those with older versions.
     if (page === 1 || !index.isSaved(place) || index.older(place) !== 0) return false;
     this.#pruner.remove(place);
     return true;

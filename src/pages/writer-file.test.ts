@@ -90,7 +90,7 @@ class Pair {
 
 const MANY = 'WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c WHERE x < 2000)';
 
-test('seal() gives one small body for what many transactions changed', () => {
+test('seal() returns one small body for the changes of many transactions', () => {
   const pair = new Pair();
   pair.writer.exec('CREATE TABLE t (a INTEGER PRIMARY KEY, b)');
   pair.commit();
@@ -99,7 +99,7 @@ test('seal() gives one small body for what many transactions changed', () => {
   const length = pair.commit();
   assert.ok(length < 64 * 13, `${length} bytes`);
   assert.equal(ask(reader, 'SELECT count(*), sum(a) FROM t'), '64 2080');
-  // Nothing was changed by the ones that follow.
+  // The following transactions change nothing.
   pair.writer.exec(`BEGIN; DELETE FROM t; ROLLBACK; UPDATE t SET b = 'fiona' WHERE a = 7`);
   assert.equal(pair.commit(), 0);
 });
@@ -122,7 +122,7 @@ test('WriterFile works with VACUUM and auto_vacuum', () => {
   assert.equal(ask(reader, 'PRAGMA integrity_check'), 'ok');
 });
 
-test('seal() makes zeros of pages that SQLite took and never wrote', () => {
+test('seal() zero-fills pages that SQLite allocated but never wrote', () => {
   const pair = new Pair();
   pair.writer.exec(`CREATE TABLE t (a INTEGER PRIMARY KEY, b); BEGIN;
     INSERT INTO t VALUES (1, randomblob(200000)); INSERT INTO t VALUES (2, randomblob(200000));
@@ -133,7 +133,7 @@ test('seal() makes zeros of pages that SQLite took and never wrote', () => {
   reader.begin();
   const bytes = Buffer.alloc(PAGE_BYTES);
   let zeros = 0;
-  // A page that is nowhere would be taken for a damaged one.
+  // A missing page would be reported as damaged.
   for (let page = 1; page <= reader.pageCount; page++) {
     reader.read((page - 1) * PAGE_BYTES, PAGE_BYTES, bytes, 0);
     if (bytes.every((byte) => byte === 0)) zeros++;
@@ -142,7 +142,7 @@ test('seal() makes zeros of pages that SQLite took and never wrote', () => {
   pair.checkSame();
 });
 
-test('WriterFile refuses settings that the page versions rely on', () => {
+test('WriterFile rejects changes to settings that the page versions rely on', () => {
   const pair = new Pair();
   pair.writer.exec('CREATE TABLE t (a)');
   pair.commit();
@@ -197,7 +197,7 @@ test('ReaderFile makes SQLite drop its cache exactly when the version has change
   assert.equal(ask(connection, 'SELECT a FROM t'), '1');
   reads = 0;
   assert.equal(ask(connection, 'SELECT a FROM t'), '1');
-  // Only a look at the counter.
+  // SQLite read only the change counter.
   assert.equal(reads, 1);
   pair.writer.exec('UPDATE t SET a = 2');
   pair.commit();

@@ -4,16 +4,16 @@ import { PAGE_BYTES } from './base-file.ts';
 import type { Draft } from './draft.ts';
 import type { FixedSettings } from './settings.ts';
 
-/** A database file for the one connection that writes. It keeps what it is told in a draft. */
+/** The database file of the write connection. It stores written pages in a draft. */
 export class WriterFile implements VirtualFile {
   readonly #heap: Heap;
-  /** The heap once more: into shared memory `Buffer.copy` takes half as long as `set`. */
+  /** The heap as a Buffer: `Buffer.copy` into shared memory is twice as fast as `set`. */
   #buffer: Buffer = Buffer.alloc(0);
   readonly #draft: Draft;
   readonly #settings: FixedSettings;
   readonly #isCurrent: () => boolean;
 
-  /** `isCurrent` tells whether the connection knows the newest state. */
+  /** `isCurrent` returns false once the state was changed outside this connection. */
   constructor(heap: Heap, draft: Draft, settings: FixedSettings, isCurrent: () => boolean) {
     this.#heap = heap;
     this.#draft = draft;
@@ -54,7 +54,7 @@ export class WriterFile implements VirtualFile {
     return this.#settings.refuse(name, value);
   }
 
-  // Nothing to do: there is one writer, and what it writes counts once it is sealed.
+  // Nothing to do: there is only one writer, and its changes take effect when they are sealed.
   sync(): void {}
   unlock(): void {}
   committed(): void {}
