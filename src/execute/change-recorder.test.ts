@@ -42,7 +42,7 @@ class Followed {
     return transactions;
   }
 
-  /** Carries the same out on the copy, and compares the tables. */
+  /** Replays the recorded changes on the copy, and compares the tables. */
   follow(what: string): void {
     for (const change of this.take().flat()) apply(this.copy, change);
     const tables = `SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE 'f%'`;
@@ -69,7 +69,7 @@ const SCHEMA = [
   'CREATE VIRTUAL TABLE f USING fts5(a)',
 ];
 
-test('changes come by transaction, with what triggers and foreign keys do', () => {
+test('changes are grouped by transaction, including those of triggers and foreign keys', () => {
   const database = new Followed();
   database.run([...SCHEMA, 'PRAGMA foreign_keys = ON']);
   assert.deepEqual(
@@ -111,7 +111,7 @@ test('changes come by transaction, with what triggers and foreign keys do', () =
   ]);
 });
 
-test('a request that is given up leaves what was committed before', () => {
+test('a request that exceeds its budget still records its committed changes', () => {
   const database = new Followed();
   database.run(['CREATE TABLE t(a)']);
   database.take();
@@ -168,7 +168,7 @@ function statementFrom(random: Sfc32): string {
   ]);
 }
 
-test('who carries the changes out has the same tables, whatever fails or is undone', () => {
+test('replaying the changes reproduces the tables, despite errors and rollbacks', () => {
   const random = new Sfc32(5, 0);
   let [errors, changes] = [0, 0];
   for (let round = 0; round < 30; round++) {
@@ -209,7 +209,7 @@ test('temporary tables with the names of PRAGMA functions hide no changes', () =
   database.follow('temporary tables');
 });
 
-test('statements that leave the schema as it is are no changes after VACUUM', () => {
+test('no-op schema statements are not recorded after VACUUM', () => {
   const database = new Followed();
   database.run(['CREATE TABLE t(a)', 'INSERT INTO t VALUES (1)']);
   database.take();

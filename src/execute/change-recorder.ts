@@ -6,10 +6,10 @@ import type { Statement } from '../engine/statement.ts';
 import type { Observed, SchemaChange } from './guard.ts';
 import { textFrom } from './schema.ts';
 
-/** Bytes of one request. More are not written, and `isFull` tells it. */
+/** Maximum bytes recorded for one request. Beyond it, recording stops and `isFull` is true. */
 const BYTES_MAX = 268_435_456;
 
-/** The tables that clients made, not those that belong to virtual tables. */
+/** Selects the user's tables, without the shadow tables of virtual tables. */
 const SELECT_TABLES = `
   SELECT json_group_array(json_array(name, json((
     SELECT json_group_array(json_array(name, pk, hidden))
@@ -22,44 +22,44 @@ type TableRow = readonly [
   columns: readonly (readonly [name: string, pk: number, hidden: number])[],
 ];
 
-/** A savepoint that is open, and how much was written before it. */
+/** An open savepoint, and the length of the recording when it was created. */
 interface Savepoint {
   readonly name: string;
   readonly length: number;
 }
 
 /**
- * Writes which rows a connection changes, transaction by transaction. SQLite tells of each row
- * before it is changed, and not when a statement, a savepoint or a transaction is undone: what was
- * written for it is cut off again.
+ * Records the rows that a connection changes, per transaction. SQLite reports each row before
+ * changing it, but does not report rollbacks. The recorder therefore truncates its output when a
+ * statement, savepoint or transaction is rolled back.
  */
 export class ChangeRecorder {
   readonly #writer: ChangesWriter;
   #connection: Connection | null = null;
   #asOwner: <T>(read: () => T) => T = (read) => read();
-  /** By name; null: they have to be read. */
+  /** Table definitions by name, or null if they must be read again. */
   #tables: ReadonlyMap<string, WrittenTable> | null = null;
   #schemaVersion = '';
-  /** `#schemaVersion` has to be compared with that of the database. */
+  /** Whether `#schemaVersion` has to be compared with that of the database. */
   #mayBeStale = false;
-  /** Where the transaction under way begins, and the statement. */
+  /** Offsets in the recording where the current transaction and statement start. */
   #transaction = 0;
   #statement = 0;
   #savepoints: Savepoint[] = [];
 
-  /** It writes in pieces of about `pieceBytes`. */
+  /** The recording is split into pieces of about `pieceBytes`. */
   constructor(pieceBytes: number) {
     this.#writer = new ChangesWriter(pieceBytes);
   }
 
-  /** More was changed than can be written. */
+  /** Whether the changes exceeded `BYTES_MAX`. */
   get isFull(): boolean {
     return this.#writer.length > BYTES_MAX;
   }
 
   /**
-   * Listens to another connection. What the one before had not committed is lost with it. `asOwner`
-   * runs what reads the schema while a client's statement is under way.
+   * Starts recording a new connection, and discards the previous one's uncommitted changes.
+   * `asOwner` runs schema queries without the client's restrictions.
    */
   attach(connection: Connection, asOwner: <T>(read: () => T) => T): void {
     this.rollback();
@@ -71,18 +71,18 @@ export class ChangeRecorder {
     });
   }
 
-  /** Of transactions that are complete, since the last call. */
+  /** Returns the changes of the transactions completed since the last call. */
   take(): readonly Uint8Array[] {
     this.#transaction = 0;
     return this.#writer.take();
   }
 
-  /** Another connection, or VACUUM, may have changed the version of the schema. */
+  /** Call when another connection, or VACUUM, may have changed the schema version. */
   recheckSchema(): void {
     this.#mayBeStale = true;
   }
 
-  /** A statement that may write begins. */
+  /** Call before a statement that may write. */
   begin(): void {
     if (this.#mayBeStale) {
       if (this.#asOwner(() => this.#readVersion()) !== this.#schemaVersion) this.#tables = null;
@@ -92,7 +92,7 @@ export class ChangeRecorder {
     this.#statement = this.#writer.length;
   }
 
-  /** It is complete. */
+  /** Call after a statement has succeeded. */
   done(
     statement: Pick<Statement, 'sql'>,
     { control, savepoint }: Pick<Observed, 'control' | 'savepoint'>,
@@ -107,13 +107,13 @@ export class ChangeRecorder {
     this.settle();
   }
 
-  /** It has failed; `keeps`: and what it had changed before stays, as ON CONFLICT FAIL says. */
+  /** Call after a statement has failed. `keeps` is true if its changes stay (ON CONFLICT FAIL). */
   failed(keeps: boolean): void {
     if (!keeps) this.#cut(this.#connection?.inTransaction === true ? this.#statement : 0);
     this.settle();
   }
 
-  /** Ends the transaction if SQLite has. */
+  /** Ends the recorded transaction if SQLite is no longer in a transaction. */
   settle(): void {
     if (this.#connection?.inTransaction === true) return;
     this.#savepoints = [];
@@ -122,18 +122,18 @@ export class ChangeRecorder {
     this.#transaction = this.#writer.length;
   }
 
-  /** The transaction was rolled back, if there was one. */
+  /** Discards the recorded changes of the current transaction, if any. */
   rollback(): void {
     this.#cut(0);
     this.#savepoints = [];
   }
 
-  /** Forgets what the transaction under way has written after `length`. */
+  /** Truncates the recording to `length`, but never before the start of the current transaction. */
   #cut(length: number): void {
     const end = Math.max(this.#transaction, length);
     if (end === this.#writer.length) return;
     this.#writer.cut(end);
-    // It may have changed the schema.
+    // The undone statements may have changed the schema.
     this.#tables = null;
   }
 
@@ -154,7 +154,7 @@ export class ChangeRecorder {
       this.#writer.schema(sql);
       return;
     }
-    // CREATE TABLE … AS: SQLite tells nothing of its rows.
+    // SQLite does not report the rows of CREATE TABLE … AS, so read them from the new table.
     const connection = this.#open();
     const name = created.replaceAll("'", "''");
     const select = `SELECT sql FROM sqlite_schema WHERE type = 'table' AND name = '${name}'`;
@@ -194,7 +194,7 @@ export class ChangeRecorder {
   }
 
   #open(): Connection {
-    if (this.#connection === null) throw new Error('No connection is recorded');
+    if (this.#connection === null) throw new Error('The recorder has no connection');
     return this.#connection;
   }
 }

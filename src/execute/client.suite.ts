@@ -15,19 +15,19 @@ type Named = Readonly<Record<string, Value>>;
 /** A statement as clients send it: its text, or its text and values. */
 export type Said = string | readonly [sql: string, ...values: (Value | Named)[]];
 
-/** What a request is made of besides its statements. */
+/** The options of a request, apart from its statements. */
 export type Options = Partial<Omit<Work, 'statements' | 'format'> & ResultFormat & Limits>;
 
-/** One connection to a database in memory, and a client who sends requests. */
+/** One connection to a database in memory, and a client that sends requests. */
 export class Client {
   readonly files: MemoryFiles;
   readonly connection: Connection;
   readonly runner: Runner;
-  /** Passed since it was asked last, milliseconds. */
+  /** Milliseconds by which the clock advances on each reading. */
   tickMs = 0;
   #now = 0;
 
-  /** `files` are those of another client who uses the same database. */
+  /** Pass the `files` of another client to share its database. */
   constructor(files: MemoryFiles = new MemoryFiles(), heapBytesMax: number = 2 ** 27) {
     const sqlite = new Sqlite({ module: loadModule(), heapBytesMax, files, clock: Date.now });
     this.files = files;
@@ -35,14 +35,14 @@ export class Client {
     this.runner = new Runner(this.connection, () => (this.#now += this.tickMs));
   }
 
-  /** Sends a request; gives its results, parsed. */
+  /** Sends a request; returns its results, parsed. */
   run(said: readonly Said[], options: Options = {}): unknown[] {
     const outcome = this.try(said, options);
     assert.equal(outcome.kind, 'done');
     return parse(outcome.results);
   }
 
-  /** Sends a request that may not be finished, or goes on with one. */
+  /** Sends or resumes a request, which may come back unfinished. */
   try(said: readonly Said[], options: Options = {}, from?: Unfinished): Done | Unfinished {
     const { protocol = 'rqlite', mayStayOpen = false } = options;
     const { describes = false, mode = 'write', rows = false, transaction = false } = options;
@@ -67,7 +67,7 @@ export function parse(results: Uint8Array): unknown[] {
   return JSON.parse(`[${new TextDecoder().decode(results)}]`) as unknown[];
 }
 
-/** The statement that `said` means. */
+/** Converts the shorthand `said` to a `Statement`. */
 export function statementOf(said: Said): Statement {
   if (typeof said === 'string') return { sql: said, positional: [], named: [] };
   const [sql, ...values] = said;

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { readHranaResults } from '../result/hrana-results.ts';
 import { Client, type Options, type Said } from './client.suite.ts';
 
-/** What a client of Hrana gets. */
+/** Runs a request, and returns its results in the Hrana format. */
 function run(client: Client, said: readonly Said[], options: Options = {}): unknown[] {
   const outcome = client.try(said, { protocol: 'hrana', ...options });
   assert.equal(outcome.kind, 'done');
@@ -47,7 +47,7 @@ test('run() describes statements and executes none', () => {
   assert.deepEqual(client.rows('SELECT count(*) FROM t'), [[0]]);
 });
 
-test('run() describes a table as another connection has changed it', () => {
+test('run() describes a table correctly after another connection has changed it', () => {
   const client = new Client();
   client.run(['CREATE TABLE t(a)']);
   const describe = (): unknown => run(client, ['SELECT * FROM t'], { describes: true })[0];
@@ -58,7 +58,7 @@ test('run() describes a table as another connection has changed it', () => {
   assert.equal(cols.length, 2);
 });
 
-test('run() says of a statement only what it changed itself', () => {
+test('run() reports only the changes that each statement made itself', () => {
   const client = new Client();
   const results = run(client, [
     'CREATE TABLE t(a)',

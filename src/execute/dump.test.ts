@@ -13,7 +13,7 @@ function dumpOf(connection: Connection, tables: readonly string[] = []): string 
   return Buffer.concat(pieces).toString('utf8');
 }
 
-/** What a plain SQLite makes of a dump. */
+/** Loads a dump into standard SQLite. */
 function load(text: string): DatabaseSync {
   const database = new DatabaseSync(':memory:', { defensive: false });
   database.exec(text);
@@ -62,7 +62,7 @@ const SCHEMA = `
   DELETE FROM parent WHERE id = 5;
   ANALYZE;`;
 
-test('dump() makes what a plain SQLite loads to the same database', () => {
+test('dump() writes SQL from which standard SQLite restores the same database', () => {
   const source = openEmpty();
   source.exec(SCHEMA);
   const text = dumpOf(source);
@@ -90,7 +90,7 @@ test('dump() keeps every value and its type', () => {
   const loaded = statement.all();
   const hexOf = (value: unknown): string => Buffer.from(value as string).toString('hex');
   assert.deepEqual(
-    // A text with a NUL is cut by the reader.
+    // Compare texts as hex, because the driver truncates them at a NUL.
     loaded.map(({ a, hex }) => (typeof a === 'string' ? String(hex).toLowerCase() : a)),
     values.map((value) => (typeof value === 'string' ? hexOf(value) : value)),
   );
@@ -105,7 +105,7 @@ test('dump() writes values of any length in pieces', () => {
   assert.equal(loaded?.['length'], 2e6);
 });
 
-test('dump() ends a statement behind a comment', () => {
+test('dump() terminates a statement that ends in a comment', () => {
   const source = openEmpty();
   source.exec('CREATE VIEW a AS SELECT 1 AS one -- 1');
   source.exec('CREATE VIEW b AS SELECT 2 AS two /* 2');

@@ -2,8 +2,8 @@
  * The whole database as SQL, as `.dump` of SQLite's shell writes it
  * (https://www.sqlite.org/cli.html#converting_an_entire_database_to_a_text_file).
  *
- * A virtual table is put into the schema directly: to create it would create its shadow tables too,
- * which come with their rows.
+ * A virtual table is inserted directly into sqlite_schema, because CREATE VIRTUAL TABLE would also
+ * create its shadow tables, which the dump creates and fills itself.
  */
 
 import { decodeText } from '../base/bytes.ts';
@@ -14,23 +14,23 @@ import type { Statement } from '../engine/statement.ts';
 import { TYPE } from '../result/row-source.ts';
 import type { SendPiece } from '../result/rows-writer.ts';
 
-/** Sent when there are so many. */
+/** Buffered output is sent when it reaches this size. */
 const PIECE_BYTES = 131_072;
 
-/** So much of a large value is written at a time. */
+/** Large values are written in parts of this size. */
 const PART_BYTES = 65_536;
 
 const NUL = 0;
 const CARRIAGE_RETURN = 13;
 
-/** `name` is chosen, or a shadow table of a virtual table that is; `?1` is a list in JSON. */
+/** Matches objects of the tables in the JSON array `?1` (empty: all) and of their shadow tables. */
 const CHOSEN = `
   ?1 = '[]' OR tbl_name COLLATE NOCASE IN (SELECT value FROM json_each(?1)) OR EXISTS (
     SELECT 1 FROM sqlite_schema v JOIN json_each(?1) ON v.name = value COLLATE NOCASE
     WHERE v.sql LIKE 'CREATE VIRTUAL TABLE%'
     AND substr(o.tbl_name, 1, length(v.name) + 1) = v.name || '_')`;
 
-/** Tables come first, with their rows; triggers must not see those. */
+/** Tables and their rows come first, so that loading the rows does not fire triggers. */
 const OBJECTS = `
   SELECT type, name, sql FROM sqlite_schema o WHERE sql IS NOT NULL AND (${CHOSEN})
   ORDER BY type = 'table' DESC, name = 'sqlite_sequence', type DESC, rowid`;
@@ -39,10 +39,10 @@ const UNKNOWN = `
   SELECT value FROM json_each(?1)
   WHERE value COLLATE NOCASE NOT IN (SELECT tbl_name FROM sqlite_schema)`;
 
-/** Generated and hidden columns have no place in an INSERT. */
+/** Lists the columns for an INSERT, which excludes generated and hidden ones. */
 const COLUMNS = `SELECT group_concat(format('"%w"', name)) FROM pragma_table_info(?1)`;
 
-/** What makes room for the rows of SQLite's own tables. No other of them can be written to. */
+/** SQL that prepares an internal table for its rows. Other internal tables are not writable. */
 const INTERNAL: Readonly<Record<string, string>> = {
   sqlite_sequence: 'DELETE FROM sqlite_sequence;\n',
   sqlite_stat1: 'ANALYZE sqlite_schema;\n',
@@ -60,7 +60,7 @@ export function dump(connection: Connection, tables: readonly string[], send: Se
 class Dump {
   readonly #connection: Connection;
   readonly #send: SendPiece;
-  /** Bytes as characters. */
+  /** Buffered output, as Latin-1: one character per byte. */
   #piece = '';
   #hasVirtual = false;
 
@@ -80,7 +80,7 @@ class Dump {
       if (type === 'table') this.#table(name, sql);
       else this.#text(statement(sql));
     }
-    // The new schema is read again.
+    // RESET makes SQLite reload the schema.
     if (this.#hasVirtual) this.#text('PRAGMA writable_schema=RESET;\n');
     this.#text('COMMIT;\n');
     this.#flush();
@@ -106,13 +106,13 @@ class Dump {
     );
   }
 
-  /** `before` stands before the first row, if there is one. */
+  /** Writes the rows of `table`, preceded by `before` if there are any. */
   #rows(table: string, before: string): void {
     const name = `"${table.replaceAll('"', '""')}"`;
     const [[columns] = []] = this.#select(COLUMNS, table);
     const insert = asCharacters(`INSERT INTO ${name} VALUES(`);
     let start = asCharacters(before) + insert;
-    // An index that has all columns would give them in another order.
+    // NOT INDEXED: a covering index would return the rows in a different order.
     const { statement } = this.#connection.prepare(`SELECT ${columns} FROM ${name} NOT INDEXED`);
     while (statement?.step() === true) {
       this.#write(start);
@@ -145,7 +145,9 @@ class Dump {
     }
   }
 
-  /** SQL ends at a NUL, and SQLite's shell drops a carriage return at the end of a line. */
+  /**
+   * Uses hex for text with NUL, which ends SQL, or CR, which SQLite's shell drops at a line end.
+   */
   #textValue(bytes: Buffer): void {
     if (bytes.includes(NUL) || bytes.includes(CARRIAGE_RETURN)) {
       this.#piece += 'CAST(';
@@ -180,7 +182,7 @@ class Dump {
     this.#piece = '';
   }
 
-  /** All rows, as texts. */
+  /** Returns all rows of a query, with each value as a string. */
   #select(sql: string, ...values: Value[]): string[][] {
     const { statement } = this.#connection.prepare(sql);
     const rows: string[][] = [];
@@ -194,7 +196,7 @@ class Dump {
   }
 }
 
-/** The text of a view may end within a comment. SQLite does not keep a line break at its end. */
+/** Appends a semicolon. The SQL of a view may end inside a comment, which must be closed first. */
 function statement(sql: string): string {
   if (sql.lastIndexOf('/*') > sql.lastIndexOf('*/')) return `${sql}\n/**/;\n`;
   return sql.includes('--') ? `${sql}\n;\n` : `${sql};\n`;
@@ -205,14 +207,14 @@ function integerText(row: Statement, column: number): string {
   return Number.isSafeInteger(value) ? String(value) : row.integerText(column);
 }
 
-/** SQLite reads back the same number, and not an INTEGER. */
+/** Formats a REAL so that SQLite parses it as the same number, and not as an INTEGER. */
 function realText(value: number): string {
   if (!Number.isFinite(value)) return value > 0 ? '1e999' : '-1e999';
   const text = String(value);
   return /[.e]/.test(text) ? text : `${text}.0`;
 }
 
-/** A text or blob, in SQLite's heap. */
+/** Returns a view of a text or blob in SQLite's heap, without copying. */
 function bytesOf(row: Statement, column: number): Buffer {
   row.locate(column);
   return Buffer.from(row.bytes.buffer, row.start, row.length);

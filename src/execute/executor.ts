@@ -13,15 +13,15 @@ const NO_COLUMNS: readonly ResultColumn[] = [];
 
 /** Executes the statements of one request one by one, and writes their results. */
 export class Executor {
-  /** What the request changed the database's settings to; null when it did not. */
+  /** The new database settings, or null if the request has not changed them. */
   settings: Settings | null = null;
   readonly #session: Session;
   readonly #work: Work;
   readonly #limits: Limits;
   readonly #writer: RowsWriter;
-  /** Rows that the connection had changed before the statement under way. */
+  /** The connection's total change count before the current statement. */
   #changesBefore = 0;
-  /** When the text under way began; null when nobody asks for times. */
+  /** Start time of the current SQL text, or null if the client did not request timings. */
   #startedAt: number | null = null;
 
   constructor(session: Session, work: Work, limits: Limits, writer: RowsWriter) {
@@ -31,23 +31,23 @@ export class Executor {
     this.#writer = writer;
   }
 
-  /** A text begins, whose result tells how long it took. */
+  /** Starts timing an SQL text; its result reports the duration. */
   startClock(): void {
     this.#startedAt = this.#session.now();
   }
 
   /**
-   * Executes one statement of the text `given`, which has used `used` of its positional values
-   * before; returns how many it has used then.
+   * Executes one statement of the SQL text `given`. `used` is the number of positional values that
+   * earlier statements consumed; returns the new number.
    *
-   * @throws {SqliteError} for an error of the statement; a part of its result may be written
-   * @throws {OverBudget} likewise
+   * @throws {SqliteError} if the statement fails; a part of its result may have been written
+   * @throws {OverBudget} if it exceeds the budget; a part of its result may have been written
    */
   execute(compiled: Compiled, given: Statement, used: number): number {
     const { isRead, pragma, statement } = compiled;
     const { connection, guard, watch } = this.#session;
     if (this.#work.describes === true) {
-      // SQLite carries out parts of a PRAGMA while it prepares it.
+      // Do not prepare a PRAGMA again: SQLite executes parts of it while preparing.
       if (pragma === null) this.#describe(statement.sql);
       else this.#writeDescription(statement);
       return used;
@@ -73,7 +73,7 @@ export class Executor {
         while (statement.step());
         this.writeNone(isRead ? this.#session.numbers : this.#session.countChanges());
       }
-      // PRAGMA integrity_check reports what a file had no time to read as damage.
+      // PRAGMA integrity_check reports a page read that exceeded the budget as corruption.
       if (isRead && this.#limits.budget?.isSpent() === true) throw new OverBudget();
     } catch (cause) {
       recorder?.failed(statement.hasKeptChanges);
@@ -85,7 +85,7 @@ export class Executor {
     return binding.used;
   }
 
-  /** The result of what gives no rows; rqlite shows the numbers of the last write. */
+  /** Writes a result without rows. As in rqlite, it shows the counters of the last write. */
   writeNone(numbers: Numbers): void {
     const result = this.#changesOf(numbers);
     if (this.#work.mode === 'write') {
@@ -96,7 +96,7 @@ export class Executor {
     this.#writer.close(result);
   }
 
-  /** Only an execution prepares a statement again after a change of the schema. */
+  /** Prepares `sql` again, because a cached statement notices schema changes only when executed. */
   #describe(sql: string): void {
     const { connection } = this.#session;
     connection.exec('SELECT 1 FROM sqlite_schema LIMIT 1');
@@ -111,17 +111,17 @@ export class Executor {
     this.#writer.describe({ parameters, columns, isExplain, isReadOnly });
   }
 
-  /** The client learns that its transaction is gone, and must say that it has. */
+  /** After an error has aborted the transaction, rejects every statement except ROLLBACK. */
   #endLost({ control }: Compiled): void {
     if (control !== 'ROLLBACK') {
-      const message = 'an error before has rolled the transaction back; send ROLLBACK to go on';
+      const message = 'an earlier error rolled back the transaction; send ROLLBACK to continue';
       throw new SqliteError(RESULT.abort, message);
     }
     this.#session.isLost = false;
     this.writeNone(this.#session.numbers);
   }
 
-  /** Refuses what the request may not do, or not on this connection. */
+  /** Rejects a statement that is not allowed in this request, or must run on a worker thread. */
   #check({ control, createsTemporary, isRead, pragma, schemaChange }: Compiled): void {
     const { mode, transaction } = this.#work;
     if (isRead && pragma === null) return;
@@ -131,15 +131,15 @@ export class Executor {
       const message = `cannot ${control.toLowerCase()} - the request is a transaction itself`;
       throw new SqliteError(RESULT.error, message);
     }
-    // What stays in the connection could not be continued on another one, and the rows of a new
-    // table may be many.
+    // Move to a worker now: connection-local state cannot be moved later, and CREATE TABLE … AS may
+    // have many rows to record.
     const isLong = this.#session.recorder !== null && schemaChange?.copies === true;
     if (this.#limits.budget !== null && (createsTemporary || pragma?.kind === 'request' || isLong))
       throw new OverBudget();
     if (createsTemporary) this.#session.willCreateTemporary();
   }
 
-  /** With a budget, a statement gets no values with which it could not be interrupted in time. */
+  /** Under a budget, limits the size of values so that the statement can be interrupted in time. */
   #limitValues({ valueBytesMax }: Compiled): void {
     const { budget } = this.#limits;
     if (budget === null) return;
@@ -147,7 +147,7 @@ export class Executor {
     this.#session.limitValues(Math.min(valueBytesMax, budget.valueBytesMax));
   }
 
-  /** Carries out a PRAGMA that SQLite must not; false when it is to. */
+  /** Handles a PRAGMA in place of SQLite. Returns false if SQLite should execute it. */
   #pragma(pragma: PragmaUse): boolean {
     const isWrite = this.#work.mode === 'write';
     switch (pragma.kind) {
@@ -167,14 +167,16 @@ export class Executor {
     }
   }
 
-  /** Applications set PRAGMAs whenever they connect: nothing happens when this one may not. */
+  /**
+   * Whether settings may change. If not, the PRAGMA is ignored: drivers send it on each connect.
+   */
   get #maySet(): boolean {
     return !this.#session.connection.inTransaction && this.#work.rights === undefined;
   }
 
   #givesRows({ isRead, pragma, statement }: Compiled): boolean {
     if (statement.columnCount === 0) return false;
-    // A write gives rows when it has RETURNING.
+    // A write returns rows when it has RETURNING.
     if (!isRead) return pragma === null;
     return this.#work.rows || this.#work.mode === 'read' || statement.isExplain;
   }
@@ -194,7 +196,7 @@ export class Executor {
     writer.close(this.#changesOf(isRead ? this.#session.numbers : this.#session.countChanges()));
   }
 
-  /** Ends a statement with too many rows, so that nothing of it has happened. */
+  /** Interrupts a statement whose result is too large, which rolls back its changes. */
   #interrupt(): void {
     const { budget, resultBytesMax, rowsMax } = this.#limits;
     const isBudget = budget !== null && this.#writer.length > budget.resultBytesMax;
@@ -205,7 +207,7 @@ export class Executor {
 
   #changesOf({ changes, lastInsertRowid }: Numbers): ChangesResult {
     const { connection, guard, now } = this.#session;
-    // What triggers do is no matter of a client that may not use their tables.
+    // Do not reveal changes that triggers made to tables that the client may not access.
     const changed = guard.usesOthers ? changes > 0 : connection.totalChanges > this.#changesBefore;
     return {
       changed,

@@ -6,7 +6,7 @@ import { loadModule } from '../engine/module.ts';
 import { namesOfCode } from '../result/result-codes.ts';
 import { Client, type Options } from './client.suite.ts';
 
-test('run() names the result codes of errors, where they are SQLite’s', () => {
+test('run() names the result codes of errors that come from SQLite', () => {
   const client = new Client();
   client.run(['CREATE TABLE t(id INTEGER PRIMARY KEY, a NOT NULL, b UNIQUE, c CHECK (c > 0))']);
   client.run(['INSERT INTO t VALUES (1, 1, 1, 1)']);
@@ -41,7 +41,7 @@ test('namesOfCode() knows the result codes of this SQLite', () => {
   const { resultCodes } = JSON.parse(heap.cStringOrNull(list?.() ?? 0) ?? '') as {
     readonly resultCodes: Readonly<Record<string, number>>;
   };
-  // The others are no errors of a statement, or end the node.
+  // The other codes are not statement errors, or are fatal to the node.
   const errors = Object.entries(resultCodes).filter(
     ([name, code]) => (code & 0xff) > 0 && (code & 0xff) < 27 && !name.startsWith('SQLITE_IOERR_'),
   );

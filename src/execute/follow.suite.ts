@@ -3,10 +3,10 @@ import type { Connection } from '../engine/connection.ts';
 import { select } from '../engine/database.suite.ts';
 import type { Value } from '../engine/parameters.ts';
 
-/** Carries out on another database what has changed one, as a client would that follows it. */
+/** Replays a change on another database, as a subscriber to the change stream would. */
 export function apply(connection: Connection, change: Change): void {
   if (change.kind === 'schema') {
-    // What triggers do is among the changes.
+    // Skip triggers: their effects are already among the recorded changes.
     if (!change.sql.startsWith('CREATE TRIGGER')) connection.exec(change.sql);
     return;
   }
@@ -16,7 +16,7 @@ export function apply(connection: Connection, change: Change): void {
     of.map(({ at }) => bound(row.values[at] ?? null));
   if (before !== null) {
     const keys = own.filter(({ column }) => column.keyPlace > 0);
-    // VACUUM gives other rowids to tables without a primary key.
+    // VACUUM may renumber the rowids of tables without a primary key.
     const found = keys.length === 0 ? own : keys;
     const where = found.map(({ column }) => `"${column.name}" IS ?`).join(' AND ');
     const sql =

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { Client } from './client.suite.ts';
 
-test('run() refuses what would reach beyond the database', () => {
+test('run() rejects statements that access anything outside the database', () => {
   const client = new Client();
   client.run(['CREATE TABLE t(a)']);
   for (const sql of [
@@ -23,7 +23,7 @@ test('run() refuses what would reach beyond the database', () => {
   assert.deepEqual(client.run(['SELECT * FROM nope']), [{ error: 'no such table: nope' }]);
 });
 
-test('run() shows a client nothing of databases that we attached', () => {
+test('run() hides internally attached databases from clients', () => {
   const client = new Client();
   client.connection.exec("ATTACH ':memory:' AS ours; CREATE TABLE ours.secret(a)");
   for (const sql of [
@@ -36,7 +36,7 @@ test('run() shows a client nothing of databases that we attached', () => {
     "SELECT * FROM pragma_table_info('secret', 'ours')",
   ])
     assert.match(JSON.stringify(client.run([sql])), /"unknown database ours"/, sql);
-  // Nor after it was prepared for a table of the client's own.
+  // This also holds for a cached statement that once referred to the client's own table.
   client.run(['CREATE TABLE secret(a)', 'SELECT a FROM main.secret', 'SELECT a FROM secret']);
   client.run(['DROP TABLE main.secret']);
   assert.match(JSON.stringify(client.run(['SELECT a FROM secret'])), /unknown database/);
@@ -68,7 +68,7 @@ test('run() lets a request have temporary tables, and drops them at its end', ()
   assert.deepEqual(client.rows('SELECT seq FROM sqlite_sequence'), [[7]]);
 });
 
-test('the name of the database can have capitals', () => {
+test('the database name is case-insensitive', () => {
   const client = new Client();
   client.run(['CREATE TABLE t(a)']);
   assert.deepEqual(client.rows('SELECT count(*) FROM MAIN.t'), [[0]]);

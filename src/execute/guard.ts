@@ -1,6 +1,6 @@
 /**
- * Watches what a client's statements want to do. SQLite asks while it prepares them, views and
- * triggers included, and again when it has to prepare them anew.
+ * The authorizer for client statements. SQLite calls it whenever it prepares or re-prepares a
+ * statement, including the views and triggers that the statement uses.
  */
 
 import { foldName } from '../base/text.ts';
@@ -31,57 +31,57 @@ const ACTION = {
 } as const;
 
 /**
- * Those that change what the schema of the database says: of indexes, tables, triggers and views,
- * ALTER TABLE, and of virtual tables.
+ * Action codes that change the schema: CREATE and DROP of indexes, tables, triggers, views and
+ * virtual tables, and ALTER TABLE.
  */
 const SCHEMA_CHANGES: ReadonlySet<number> = new Set([1, 2, 7, 8, 10, 11, 16, 17, 26, 29, 30]);
 
-/** Gets a row for each new object. SQLite uses both names for the temporary one. */
+/** The schema table, which has a row per object. SQLite uses both names for the temporary one. */
 const SCHEMA_TABLE = /^sqlite_(?:temp_)?master$/;
 
-/** The same for what is not there. */
+/** One message for missing and for forbidden objects, so that it does not reveal which exist. */
 const NOT_PERMITTED =
   'no such table, column or function, or something that this user has no right to use';
 
 const JOINS_BY_NAME =
-  'Cannot use USING or NATURAL JOIN with rights on single tables: join with ON instead';
+  'Cannot use USING or NATURAL JOIN with per-table rights: join with ON instead';
 
 const TEXT_IN_DOUBLE_QUOTES =
-  'Cannot use this view with rights on single tables: make it with texts in single quotes';
+  'Cannot use this view with per-table rights: put its strings in single quotes';
 
 /** SQLite's VACUUM attaches a database of this name for itself. */
 const VACUUM_PREFIX = 'vacuum_';
 
-/** What is wrong with a text whatever there is in the database. */
+/** Syntax errors, which reveal nothing about the database. */
 const SYNTAX = /^(?:near ".*": syntax error|incomplete input|unrecognized token: .*)$/s;
 
 /**
- * Half of SQLite's stack. What is nested through triggers, foreign keys or views takes a part of it
- * for each level; what is nested in the text itself has limits of its own.
+ * Half of SQLite's stack. Each level of nested triggers, foreign keys or views uses some stack.
+ * Nesting within the SQL text has separate limits.
  */
 export const STACK_BYTES_MAX = 262_144;
 
-/** What SQLite said about a statement while it prepared it. */
+/** Facts that the authorizer collected while SQLite prepared a statement. */
 export interface Observed {
   /** BEGIN, COMMIT, ROLLBACK or SAVEPOINT, which stands for RELEASE and ROLLBACK TO too. */
   control: string | null;
   pragma: PragmaUse | null;
-  /** It creates something that only this connection has. */
+  /** Whether the statement creates a temporary object, which only this connection sees. */
   createsTemporary: boolean;
-  /** BEGIN, RELEASE or ROLLBACK of a savepoint, whose name has no capitals of ASCII. */
+  /** BEGIN, RELEASE or ROLLBACK of a savepoint. ASCII letters in the name are lowercased. */
   savepoint: { readonly operation: string; readonly name: string } | null;
   schemaChange: SchemaChange | null;
 }
 
 /** What a statement does to the schema. */
 export interface SchemaChange {
-  /** A new table; null: it does something else. */
+  /** Name of the created table, or null for any other schema change. */
   readonly created: string | null;
-  /** The table begins with the result of a SELECT. */
+  /** Whether the table is filled from a SELECT (CREATE TABLE … AS). */
   readonly copies: boolean;
 }
 
-/** Of a statement about which there is nothing to know. */
+/** The `Observed` value of a statement with no special effects. */
 export const NOTHING_OBSERVED: Readonly<Observed> = {
   control: null,
   pragma: null,
@@ -90,13 +90,13 @@ export const NOTHING_OBSERVED: Readonly<Observed> = {
   schemaChange: null,
 };
 
-/** Decides for one connection. */
+/** Authorizes the statements of one connection. */
 export class Guard {
-  /** Why something was denied, in words for the client. */
+  /** The error message for the client when an action was denied. */
   reason: string | null = null;
-  /** The schema changed: what is known about the statements that are kept may be wrong. */
+  /** Set when the schema has changed, so that facts about cached statements may be outdated. */
   isStale = false;
-  /** Of the statement that was prepared last, or again while it was executed. */
+  /** The schema change of the statement that was most recently prepared or re-prepared. */
   schemaChange: SchemaChange | null = null;
   readonly #watch: Watch;
   #rights: TableRights | null = null;
@@ -108,9 +108,9 @@ export class Guard {
     this.#watch = watch;
     connection.setAuthorizer((action, first, second, ...[named, user]) => {
       if (!this.#isClients) return OK;
-      // It may be as the text has it.
+      // The database name may be in the letter case of the SQL text.
       const database = named === null ? null : foldName(named);
-      // SQLite asks its progress handler too seldom while it prepares.
+      // Check limits here too: SQLite rarely calls the progress handler while it prepares.
       if (watch.isOver(1)) return DENY;
       if (connection.stackBytes > STACK_BYTES_MAX)
         return this.#deny('nested too deeply, through triggers, foreign keys or views');
@@ -120,7 +120,7 @@ export class Guard {
     });
   }
 
-  /** What the client may use; null: everything. */
+  /** The tables that the client may use, or null if it is unrestricted. */
   get rights(): TableRights | null {
     return this.#rights;
   }
@@ -131,9 +131,9 @@ export class Guard {
   }
 
   /**
-   * Runs `call`, which prepares a client's statement, and notes what there is to know about it.
+   * Runs `call`, which prepares a client's statement, and collects facts about the statement.
    *
-   * @throws {SqliteError} which tells of nothing that the client may not use
+   * @throws {SqliteError} whose message reveals no object that the client may not use
    */
   observe<T>(call: () => T): { readonly result: T; readonly observed: Observed } {
     const observed: Observed = { ...NOTHING_OBSERVED };
@@ -151,9 +151,9 @@ export class Guard {
   }
 
   /**
-   * Judges a text before anything of it is prepared.
+   * Checks an SQL text before it is prepared.
    *
-   * @throws {SqliteError} when nobody could tell which tables it uses
+   * @throws {SqliteError} if the authorizer could not detect all the tables that it uses
    */
   checkText(sql: string): void {
     if (this.#rights === null || this.#rights.reads === null || !joinsByName(sql)) return;
@@ -161,7 +161,7 @@ export class Guard {
   }
 
   /**
-   * Judges the statement `sql`, which was prepared last.
+   * Checks the statement `sql`, which was prepared last.
    *
    * @throws {SqliteError} when the client may not use all the tables that it uses
    */
@@ -172,16 +172,16 @@ export class Guard {
     throw new SqliteError(RESULT.auth, NOT_PERMITTED);
   }
 
-  /** The last statement uses, through a view or trigger, what its client may not. */
+  /** Whether the last statement uses a view or trigger to reach tables forbidden to the client. */
   get usesOthers(): boolean {
     return this.#tables?.hasOthers ?? false;
   }
 
   /**
-   * Judges the views that the last statement uses by `prepare`, which takes no text in double
-   * quotes: SQLite looks for such a name in the statement around the view, too.
+   * Checks the views of the last statement with `prepare`, which must reject double-quoted strings.
+   * SQLite could resolve such a string to a column of the enclosing statement.
    *
-   * @throws {SqliteError} when a view is not complete by itself
+   * @throws {SqliteError} if a view cannot be prepared on its own
    */
   checkViews(prepare: (sql: string) => void): void {
     for (const view of this.#tables?.views ?? [])
@@ -195,17 +195,17 @@ export class Guard {
       }
   }
 
-  /** `message` of a constraint that failed, as far as the client may know it. */
+  /** Returns a constraint error `message` without names that the client may not see. */
   describeConstraint(message: string): string {
     return this.#tables?.describeConstraint(message) ?? message;
   }
 
-  /** `columns` of a result, as far as the client may know where they come from. */
+  /** Returns result `columns` without table names that the client may not see. */
   describeColumns(columns: readonly ResultColumn[]): readonly ResultColumn[] {
     return this.#tables?.describeColumns(columns) ?? columns;
   }
 
-  /** Runs a statement of ours while a client's text is under way. */
+  /** Runs an internal statement, without restrictions, during a client's request. */
   asOwner<T>(call: () => T): T {
     const isClients = this.#isClients;
     this.#isClients = false;
@@ -216,21 +216,21 @@ export class Guard {
     }
   }
 
-  /** What SQLite prepares from now on is a client's. */
+  /** Starts treating statements as the client's, and checking them. */
   enter(): void {
     this.reason = null;
     this.#isClients = true;
   }
 
-  /** What it prepares from now on is ours, and may do anything. */
+  /** Starts treating statements as internal, and allowing everything. */
   leave(): void {
     this.#isClients = false;
   }
 
   #decide(action: number, first: string, second: string | null, place: string | null): number {
-    // There it is the column to be dropped.
+    // For ALTER TABLE, `first` is the database, and `place` is the column to drop.
     const database = action === ACTION.alterTable ? first : place;
-    // Clients can attach nothing, so any other database is ours.
+    // Clients cannot ATTACH, so any other database is internal.
     if (database !== null && database !== 'main' && database !== 'temp')
       return database.startsWith(VACUUM_PREFIX) ? OK : this.#deny(`unknown database ${database}`);
     const observed = this.#observed;
@@ -245,7 +245,7 @@ export class Guard {
       observed.control = 'SAVEPOINT';
       observed.savepoint = { operation: first, name: foldName(second ?? '') };
     }
-    // Not by the action codes for TEMP: SQLite does not use them for CREATE TABLE temp.t.
+    // The TEMP action codes are not enough: SQLite does not use them for CREATE TABLE temp.t.
     if (action === ACTION.insert && database === 'temp' && SCHEMA_TABLE.test(first))
       observed.createsTemporary = true;
     return OK;
@@ -259,7 +259,7 @@ export class Guard {
       this.schemaChange = { ...known, copies: true };
   }
 
-  /** By the client's rights. A virtual table may read its own tables while it is used. */
+  /** Checks the client's table rights. A running virtual table may read its shadow tables. */
   #isPermitted(
     action: number,
     first: string,
@@ -273,11 +273,13 @@ export class Guard {
     return action !== ACTION.pragma || this.#tables.permitsPragma(first, second);
   }
 
-  /** SQLite prepares a statement of its own for the client's, or the client's again. */
+  /**
+   * Called during execution: SQLite prepares an internal statement, or re-prepares the client's.
+   */
   #whileExecuted(): number {
     if (!this.#watch.isIdle) return OK;
     this.isStale = true;
-    // What the client may use has to be judged again, too.
+    // Deny the re-prepare if the budget or the client's rights must be checked again.
     return this.#watch.giveUp() || this.#rights !== null ? DENY : OK;
   }
 
@@ -287,14 +289,14 @@ export class Guard {
         'Cannot ATTACH or DETACH a database: a request sees one database only; ' +
           'copy the tables into this one',
       );
-    // A running VACUUM: into a database without a name, or into a file.
+    // A running VACUUM attaches an unnamed database; VACUUM INTO attaches a file.
     if (file === '') return OK;
     return this.#deny('Cannot VACUUM INTO a file: it would be on one node only; take a backup');
   }
 
   #pragma(name: string, value: string | null): number {
     const use = usePragma(name, value);
-    // Asked as a table: SELECT * FROM pragma_optimize.
+    // The PRAGMA is used as a table, as in SELECT * FROM pragma_optimize.
     if (this.#observed === null) return use.kind === 'native' || value === null ? OK : IGNORE;
     this.#observed.pragma = use;
     return use.kind === 'native' || use.kind === 'upkeep' ? OK : IGNORE;
@@ -306,7 +308,7 @@ export class Guard {
   }
 }
 
-/** What is not there and what is not allowed are the same error. */
+/** Reports missing objects with the same error as forbidden ones. */
 function withoutNames(cause: unknown): unknown {
   const isPlain = cause instanceof SqliteError && cause.cause === undefined;
   if (!isPlain || cause.primary !== RESULT.error || SYNTAX.test(cause.message)) return cause;

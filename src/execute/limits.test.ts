@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { Client, type Options, parse, type Said } from './client.suite.ts';
 import type { Budget } from './work.ts';
 
-/** Numbers from 1 to `last`; without one they never end. */
+/** SQL for the numbers from 1 to `last`; endless by default. */
 const count = (last = '1e99'): string =>
   `WITH RECURSIVE c(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c WHERE n < ${last})`;
 
@@ -18,7 +18,7 @@ const PLENTY: Budget = {
   isSpent: () => false,
 };
 
-test('run() ends a statement at its time limit, and nothing of it has happened', () => {
+test('run() stops a statement at its time limit and rolls it back', () => {
   const client = new Client();
   client.run(['CREATE TABLE t(a)', 'INSERT INTO t VALUES (1)']);
   client.tickMs = 10;
@@ -44,7 +44,7 @@ test('run() ends a statement when it is told to, with the reason', () => {
   const results = client.run([...said, 'COMMIT'], { stop });
   assert.deepEqual(results.slice(2), [
     { error: 'the node is stopping' },
-    { error: 'an error before has rolled the transaction back; send ROLLBACK to go on' },
+    { error: 'an earlier error rolled back the transaction; send ROLLBACK to continue' },
   ]);
   assert.deepEqual(client.rows('SELECT a FROM t'), []);
 });
@@ -59,7 +59,7 @@ test('run() ends a statement at its limit while SQLite still prepares it', () =>
   assert.match(JSON.stringify(result), /^{"error":"query timeout/);
 });
 
-test('run() refuses what is nested so deeply that SQLite would overwrite its own memory', () => {
+test('run() rejects nesting that would overflow the stack of SQLite', () => {
   const client = new Client();
   const levels = Array.from({ length: 700 }, (_, at) => at);
   client.run(levels.map((at) => `CREATE TABLE t${at}(a)`));
@@ -85,7 +85,7 @@ test('run() calls slow functions with long values only without a budget', () => 
   assert.equal(kindOf(`SELECT ${many.join()}`, 1), 'unfinished');
 });
 
-test('run() counts slow functions that come into a statement with the schema', () => {
+test('run() counts slow functions in triggers, constraints and generated columns', () => {
   const slow = "instr(a, 'b')";
   const schemas: readonly string[] = [
     `CREATE TRIGGER i AFTER INSERT ON t BEGIN SELECT instr(new.a, 'b'); END`,
@@ -118,7 +118,7 @@ test('run() reads generated columns that call slow functions only from short val
   assert.equal(kindOf(`SELECT ${many} FROM t WHERE rowid = 1`), 'unfinished');
 });
 
-test('run() gives up statements that the schema makes very long', () => {
+test('run() exceeds its budget when the schema makes a program very long', () => {
   const client = new Client();
   const names = Array.from({ length: 12 }, (_, at) => `c${at + 1} AS (c${at} + c${at})`);
   const checks = Array.from({ length: 900 }, (_, at) => `upper(a) <> '${at}'`);
@@ -133,7 +133,7 @@ test('run() gives up statements that the schema makes very long', () => {
   assert.equal(kindOf(['INSERT INTO u VALUES (?)', 'a'.repeat(16_000)]), 'unfinished');
 });
 
-test('run() searches no virtual table with a budget, but changes its rows', () => {
+test('run() under a budget can modify a virtual table, but not search it', () => {
   const client = new Client();
   client.run(['CREATE VIRTUAL TABLE r USING rtree(id, x, y)']);
   client.run(['CREATE VIRTUAL TABLE f USING fts5(a)', 'CREATE TABLE t(a)']);
@@ -151,8 +151,8 @@ test('run() searches no virtual table with a budget, but changes its rows', () =
   assert.deepEqual(client.rows("SELECT a FROM f('a')"), [['a b'], ['a d']]);
 });
 
-test('run() never interrupts what is committed already', () => {
-  // SQLite asks whether to go on even when the statement is complete.
+test('run() never interrupts a statement that has already committed', () => {
+  // SQLite calls the progress handler even after the statement is complete.
   const insert: Said = ['INSERT INTO t VALUES (abs(?))', 1n];
   const said = Array.from({ length: 100 }, () => insert);
   const kinds = Array.from({ length: 16 }, (_, ms) => {
@@ -167,7 +167,7 @@ test('run() never interrupts what is committed already', () => {
   assert.ok(kinds.includes('unfinished'));
 });
 
-test('run() gives up a transaction that exceeds its budget in the end', () => {
+test('run() rolls back a transaction that exceeds its budget at commit', () => {
   const client = new Client();
   client.run([
     'CREATE VIRTUAL TABLE f USING fts5(a)',
@@ -186,7 +186,7 @@ test('run() gives up a transaction that exceeds its budget in the end', () => {
   ]);
 });
 
-test('run() gives an error in place of results that are too large', () => {
+test('run() returns an error in place of results that are too large', () => {
   const client = new Client();
   client.run(['CREATE TABLE t(a)']);
   const limits: readonly Options[] = [{ rowsMax: 100 }, { resultBytesMax: 1000 }];
@@ -202,7 +202,7 @@ test('run() gives an error in place of results that are too large', () => {
   }
 });
 
-test('run() says what to do when memory or the size of values is not enough', () => {
+test('run() suggests a remedy when memory runs out or a value is too large', () => {
   const client = new Client(undefined, 2 ** 24);
   const sort = `${count('1000000')} SELECT n, randomblob(100) AS b FROM c ORDER BY b`;
   assert.match(JSON.stringify(client.run([sort], { rows: true })), /out of memory: .*do less/);
@@ -211,7 +211,7 @@ test('run() says what to do when memory or the size of values is not enough', ()
   assert.deepEqual(client.rows('SELECT 1'), [[1]]);
 });
 
-test('run() gives up what exceeds its budget, and what came before stays', () => {
+test('run() stops at a statement that exceeds the budget, and keeps earlier ones', () => {
   const client = new Client();
   client.run(['CREATE TABLE t(a)']);
   const heavy = `INSERT INTO t ${count('5000')} SELECT n FROM c`;
@@ -235,7 +235,7 @@ test('run() gives up what exceeds its budget, and what came before stays', () =>
   }
 });
 
-test('run() goes on where another connection gave up, with the same numbers', () => {
+test('run() resumes on another connection with the same rowid and change count', () => {
   const client = new Client();
   client.run(['CREATE TABLE t(id INTEGER PRIMARY KEY, a, b)', 'CREATE TABLE u(a)']);
   const said: readonly Said[] = [
@@ -261,7 +261,7 @@ test('run() goes on where another connection gave up, with the same numbers', ()
   assert.deepEqual(other.rows('SELECT a, b FROM t WHERE id = 73'), [[2, 5006]]);
 });
 
-test('run() gives the same results in one go and in pieces of any size', () => {
+test('run() returns the same results in one go and in pieces of any size', () => {
   const sql = fc.constantFrom(
     'INSERT INTO t(a) VALUES (1); INSERT INTO t(a) SELECT a + 1 FROM t',
     `INSERT INTO t(a) ${count('300')} SELECT n + changes() FROM c`,
@@ -291,7 +291,7 @@ test('run() gives the same results in one go and in pieces of any size', () => {
       let text = -1;
       while (outcome.kind === 'unfinished') {
         client = new Client(client.files);
-        // Without a budget once it was too small for one text.
+        // Drop the budget if it was too small to finish even one SQL text.
         const isStuck = text === outcome.place.text;
         ({ text } = outcome.place);
         outcome = client.try(said, { ...options, budget: isStuck ? null : budget }, outcome);

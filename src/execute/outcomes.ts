@@ -1,23 +1,23 @@
 import type { Condition } from '../command/command.ts';
 
-/** Texts that failed or were skipped, by their place in the request. */
+/** SQL texts that failed or were skipped, by their index in the request. */
 export type Unsuccessful = readonly (readonly [text: number, outcome: 'error' | 'skipped'])[];
 
-/** What came of the texts of a request, for the conditions of those that follow. */
+/** The outcomes of a request's SQL texts, used to evaluate the conditions of later ones. */
 export class Outcomes {
   readonly #unsuccessful: Map<number, 'error' | 'skipped'>;
 
-  /** `before`: of the texts that another connection has run. */
+  /** `before` holds the outcomes of the texts that another connection has already run. */
   constructor(before: Unsuccessful) {
     this.#unsuccessful = new Map(before);
   }
 
-  /** A text failed or was skipped; all others are successful. */
+  /** Records that a text failed or was skipped. All others count as successful. */
   note(text: number, outcome: 'error' | 'skipped'): void {
     this.#unsuccessful.set(text, outcome);
   }
 
-  /** Those before the place `text`. */
+  /** Returns the unsuccessful texts before the index `text`. */
   before(text: number): Unsuccessful {
     return [...this.#unsuccessful].filter(([at]) => at < text);
   }

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { Client, type Said } from './client.suite.ts';
 
-/** What `m(a, b, c)` holds after `said`, or the error. */
+/** Runs `said`, and returns the rows of `m(a, b, c)` or the first error. */
 function stored(...said: readonly Said[]): unknown {
   const client = new Client();
   client.run(['CREATE TABLE m(a, b, c)']);
@@ -11,7 +11,7 @@ function stored(...said: readonly Said[]): unknown {
   return failed ?? client.rows('SELECT * FROM m');
 }
 
-test('run() binds values by position, and ignores what is left', () => {
+test('run() binds values by position, and ignores extra values', () => {
   assert.deepEqual(stored(['INSERT INTO m VALUES (?, ?, ?)', 1n, 2n, 3n, 4n]), [[1, 2, 3]]);
   assert.deepEqual(stored(['INSERT INTO m VALUES (?3, ?1, :x)', 1n, 2n, 3n, 4n]), [[3, 1, 4]]);
 });
@@ -28,7 +28,7 @@ test('run() binds values by name and by position at once', () => {
   assert.deepEqual(stored(['INSERT INTO m VALUES (:b, ?, ?)', 1n, 3n, { b: 2n }]), [[2, 1, 3]]);
 });
 
-test('run() gives the values of a text to its statements one after the other', () => {
+test('run() distributes positional values over the statements of a text in order', () => {
   const insert = 'INSERT INTO m VALUES (?, ?, :c)';
   assert.deepEqual(stored([`${insert}; ${insert}`, 1n, 2n, 3n, 4n, { c: 0n }]), [
     [1, 2, 0],
@@ -47,7 +47,7 @@ test('run() fails when a parameter has no value', () => {
   });
 });
 
-test('run() keeps integers, reals, texts and blobs what they are', () => {
+test('run() preserves the types of integers, reals, texts and blobs', () => {
   const client = new Client();
   const values = [1n, 1, 2n ** 63n - 1n, 'é', new Uint8Array([1]), null];
   const [result] = client.run([[`SELECT ${'typeof(?), '.repeat(5)} typeof(?)`, ...values]], {

@@ -1,19 +1,18 @@
 import type { Statement, Value } from '../command/command.ts';
 import { RESULT, SqliteError } from '../engine/errors.ts';
 
-/** What one statement is bound to. */
+/** The parameter values of one statement. */
 export interface Binding {
   /** A value per parameter. */
   readonly values: readonly Value[];
-  /** Positional values that the text has used, these included. */
+  /** Number of positional values that the SQL text has consumed, including these. */
   readonly used: number;
 }
 
 /**
- * Chooses the values for a statement with parameters `names`, from `used` on. Values with a name go
- * to the parameters of that name, whatever their prefix; the others fill what is left, in order, so
- * that both can be mixed. The statements of one text use them one after the other. Values that
- * nothing asks for are ignored, as rqlite does.
+ * Chooses the values for the parameters `names`. Named values go to the parameters of that name,
+ * with any prefix. Positional values fill the rest in order, skipping the `used` values that
+ * earlier statements of the text consumed. Extra values are ignored, as in rqlite.
  *
  * @throws {SqliteError} when a parameter has no value
  */

@@ -16,7 +16,7 @@ const DOCUMENTED: readonly (readonly [name: string, effect: string])[] = readFil
     return [...names.matchAll(/`(\w+)`/g)].map(([, name = '']) => [name, effect.trim()] as const);
   });
 
-/** How the effect of each kind begins there. */
+/** How docs/sql.md starts its description for each kind of PRAGMA. */
 const EFFECTS: Readonly<Record<PragmaUse['kind'], RegExp>> = {
   setting: /^Holds for the whole database/,
   request: /^Holds until the request ends$/,
@@ -39,10 +39,10 @@ const VALUES: Readonly<Record<string, string>> = {
   wal_checkpoint: 'TRUNCATE',
 };
 
-test('docs/sql.md says of every PRAGMA what it does', () => {
+test('docs/sql.md documents the effect of every PRAGMA', () => {
   const names = DOCUMENTED.map(([name]) => name);
   const known = new Client().rows('SELECT name FROM pragma_pragma_list').flat().map(String);
-  // This build of SQLite knows no other encoding, and so no question for it.
+  // This SQLite build supports only UTF-8, so it does not list PRAGMA encoding.
   assert.deepEqual(names.toSorted(), [...known, 'encoding'].toSorted());
   for (const [name, effect] of DOCUMENTED)
     assert.match(effect, EFFECTS[usePragma(name, '1').kind], name);
@@ -83,7 +83,7 @@ test('run() executes PRAGMAs that ask about the content or change it', () => {
   assert.deepEqual(client.rows('SELECT * FROM pragma_optimize'), []);
 });
 
-test('run() tells when a request changed the settings of the database', () => {
+test('run() reports when a request changed the settings of the database', () => {
   const client = new Client();
   const set = (sql: string, transaction = false): unknown =>
     client.try([sql], { transaction }).settings;
@@ -100,7 +100,7 @@ test('run() tells when a request changed the settings of the database', () => {
   });
 });
 
-test('settings of the database hold on the connection that is told about them', () => {
+test('database settings take effect on the connection that receives them', () => {
   const client = new Client();
   client.runner.settings = { foreignKeys: true, recursiveTriggers: false };
   client.run(['CREATE TABLE p(id INTEGER PRIMARY KEY)', 'CREATE TABLE c(p REFERENCES p)']);
@@ -109,7 +109,7 @@ test('settings of the database hold on the connection that is told about them', 
   ]);
 });
 
-test('run() forgets at its end what changes how statements work', () => {
+test('run() resets per-request PRAGMAs when the request ends', () => {
   const client = new Client();
   client.run(['CREATE TABLE t(a CHECK (a < 5))']);
   const insert = 'INSERT INTO t VALUES (9)';
@@ -124,7 +124,7 @@ test('run() forgets at its end what changes how statements work', () => {
   assert.deepEqual(client.rows("SELECT 'a' LIKE 'A'"), [[1]]);
 });
 
-test('a PRAGMA that is described changes nothing', () => {
+test('describing a PRAGMA does not execute it', () => {
   const client = new Client();
   const seen = (): unknown => [
     client.rows("SELECT 'A' LIKE 'a'"),

@@ -1,26 +1,25 @@
 /**
- * What each PRAGMA does here. Connections are shared by all clients, and storage is not SQLite's
- * own, so many have nothing to act on; they succeed all the same, because applications send them
- * whenever they connect. Names are those of https://www.sqlite.org/pragma.html; docs/sql.md tells
- * users about each.
+ * How each PRAGMA is handled. Clients share connections, and quorlite manages storage, so many
+ * PRAGMAs have no effect. They still succeed, because applications send them on every connect.
+ * Names follow https://www.sqlite.org/pragma.html; docs/sql.md documents each for users.
  */
 
 import type { Settings } from './work.ts';
 
 /** How a PRAGMA is carried out. */
 export type PragmaUse =
-  /** By SQLite: a question, or a change of the database. */
+  /** Executed by SQLite: a query, or a change to the database. */
   | { readonly kind: 'native' }
-  /** By SQLite, and not at all where only reads are allowed. */
+  /** Executed by SQLite, but skipped in read-only requests. */
   | { readonly kind: 'upkeep' }
-  /** It has no effect here: the answer is that of `sql`. */
+  /** Has no effect; the client gets the result of `sql` instead. */
   | { readonly kind: 'answer'; readonly sql: string }
-  /** It holds for the whole database. */
+  /** Applies to the whole database. */
   | { readonly kind: 'setting'; readonly change: Partial<Settings> }
-  /** It holds until the request ends. */
+  /** Applies until the request ends. */
   | { readonly kind: 'request'; readonly name: string; readonly isOn: boolean };
 
-/** Those that take an argument and mean something with it. */
+/** PRAGMAs that are passed to SQLite even when they have an argument. */
 const NATIVE = new Set([
   'application_id',
   'foreign_key_check',
@@ -37,7 +36,7 @@ const NATIVE = new Set([
   'user_version',
 ]);
 
-/** Off at first; they change how later statements of the same request work. */
+/** PRAGMAs that are off by default, and affect later statements of the same request. */
 const OF_REQUEST = new Set([
   'case_sensitive_like',
   'defer_foreign_keys',
@@ -46,20 +45,20 @@ const OF_REQUEST = new Set([
   'reverse_unordered_selects',
 ]);
 
-/** What is the same for every database, and how it looks from outside. */
+/** PRAGMAs with a fixed result, which describes the behaviour that clients observe. */
 const ANSWERS = new Map([
   ['encoding', "SELECT 'UTF-8' AS encoding"],
-  // Writes are durable, and nobody waits for readers.
+  // As in WAL mode, writes are durable and readers do not block writers.
   ['journal_mode', "SELECT 'wal' AS journal_mode"],
   ['wal_checkpoint', 'SELECT 0 AS busy, 0 AS log, 0 AS checkpointed'],
 ]);
 
-/** What a PRAGMA tells or changes. */
+/** The scope of what a PRAGMA reveals or changes. */
 export type PragmaReach = 'nothing' | 'table' | 'schema' | 'database';
 
 const ABOUT_TABLES = new Set(['foreign_key_list', 'index_list', 'table_info', 'table_xinfo']);
 
-/** Questions about the connection; FTS5 asks the first one. */
+/** PRAGMAs that only describe the connection. FTS5 uses `data_version` internally. */
 const ABOUT_CONNECTIONS = new Set([
   'data_version',
   'busy_timeout',
@@ -72,8 +71,8 @@ const ABOUT_CONNECTIONS = new Set([
 ]);
 
 /**
- * Of those that take an argument, those that change something with it, let what may not be, or
- * change what conditions of views, triggers and constraints mean.
+ * PRAGMAs that, given an argument, change the database, bypass constraints, or change the meaning
+ * of conditions in views, triggers and constraints.
  */
 const CHANGES = new Set([
   'application_id',
@@ -84,7 +83,7 @@ const CHANGES = new Set([
   'user_version',
 ]);
 
-/** What `PRAGMA name = value` or `PRAGMA name(value)` is about; `table`: that of its value. */
+/** Returns the scope of a PRAGMA. `table` means the table that `value` names. */
 export function reachOf(name: string, value: string | null): PragmaReach {
   const folded = name.toLowerCase();
   if (ABOUT_TABLES.has(folded) && value !== null) return 'table';
@@ -93,7 +92,7 @@ export function reachOf(name: string, value: string | null): PragmaReach {
   return ABOUT_CONNECTIONS.has(folded) ? 'nothing' : 'schema';
 }
 
-/** What to do with `PRAGMA name = value` or `PRAGMA name(value)`; a question has no value. */
+/** Decides how to handle `PRAGMA name = value` or `PRAGMA name(value)`. A query has no value. */
 export function usePragma(name: string, value: string | null): PragmaUse {
   const folded = name.toLowerCase();
   if (folded === 'optimize') return { kind: 'upkeep' };

@@ -2,7 +2,7 @@
  * One client's request on one connection, text by text and statement by statement.
  *
  * Invariant: at `#safe` no transaction is open, and all that comes before it is committed. What
- * comes after it can be undone, so that another connection can go on from there.
+ * comes after it can be undone, so that another connection can continue from there.
  */
 
 import { must } from '../base/assert.ts';
@@ -26,7 +26,7 @@ import {
   type Work,
 } from './work.ts';
 
-/** A transaction that an earlier request has begun. */
+/** Marks a transaction that an earlier request started. */
 const EARLIER = { text: -1, length: 0 };
 
 /** SQLITE_CONSTRAINT_FOREIGNKEY: a COMMIT that fails with it leaves the transaction open. */
@@ -43,15 +43,15 @@ const WAS_OPEN: StatementFailure = {
   code: null,
 };
 
-/** A moment without a transaction: the next statement, and what there is of the request before. */
+/** A point outside any transaction from which the request can resume. */
 interface Safe {
   readonly place: Place;
-  /** Of the results. */
+  /** Length of the results written so far. */
   readonly length: number;
   readonly numbers: Numbers;
 }
 
-/** One request under way. */
+/** A request being executed. */
 export class Request {
   readonly #session: Session;
   readonly #work: Work;
@@ -60,17 +60,17 @@ export class Request {
   readonly #executor: Executor;
   readonly #outcomes: Outcomes;
   readonly #timings: boolean;
-  /** All is in one transaction of ours: to be all or nothing, or to see one state. */
+  /** Whether the request is wrapped in one transaction, for atomicity or for a consistent read. */
   readonly #isOne: boolean;
-  /** Where this connection began. */
+  /** The position in the request at which this connection started. */
   readonly #start: Place;
   /** The next statement, as in `Place`. */
   #text = 0;
   #from = 0;
   #used = 0;
-  /** Length of the results before the text under way. */
+  /** Length of the results before the current SQL text. */
   #length = 0;
-  /** Kept where another connection may have to go on. */
+  /** The last point from which another connection can resume the request. */
   #safe: Safe | null = null;
   /** The text that began the client's transaction, and the length of the results before. */
   #opened: { readonly text: number; readonly length: number } | null;
@@ -118,7 +118,7 @@ export class Request {
   }
 
   #giveUp(): Unfinished {
-    const { length, numbers, place } = must(this.#safe, () => 'Nothing was begun with a budget');
+    const { length, numbers, place } = must(this.#safe, () => 'The request has no resume point');
     this.#session.rollback();
     this.#writer.rewind(length);
     const results = this.#writer.finish().slice();
@@ -152,7 +152,7 @@ export class Request {
     }
   }
 
-  /** By its condition. */
+  /** Whether the statement has no condition, or its condition holds. */
   #isWanted({ condition }: Statement): boolean {
     if (condition === undefined) return true;
     const isAutocommit = this.#opened === null;
@@ -232,8 +232,8 @@ export class Request {
   }
 
   /**
-   * The statement under way, prepared for the schema as it is now. Null: it was not refused for
-   * being of an older one.
+   * Prepares the current statement again for the current schema. Returns null if a stale schema was
+   * not the reason for its failure.
    */
   #renew(sql: string): Compiled | null {
     const { guard, statements } = this.#session;
@@ -243,7 +243,7 @@ export class Request {
     return this.#next(sql);
   }
 
-  /** The text under way ends with an error; `compiled` is its last statement that was prepared. */
+  /** Reports an error for the current SQL text; `compiled` is its last prepared statement. */
   #fail(cause: unknown, compiled: Compiled | null): void {
     const failure = describeFailure(cause, this.#session, this.#limits.budget);
     const isRead = this.#work.mode === 'read';
@@ -273,18 +273,18 @@ export class Request {
     try {
       if (!this.#isStopped) this.#session.commit(this.#limits);
     } catch (cause) {
-      // A deferred foreign key: the last statement is as good as any to show it.
+      // A deferred foreign key failed. Report it as the error of the last statement.
       this.#writer.rewind(this.#length);
       this.#writer.error(describeFailure(cause, this.#session, this.#limits.budget), false);
     }
     this.#session.rollback();
   }
 
-  /** The client's transaction is open at the end of the request. */
+  /** Handles a client transaction that is still open at the end of the request. */
   #endOpen({ length, text }: { readonly length: number; readonly text: number }): void {
     const { budget } = this.#limits;
     if (this.#work.mayStayOpen === true) {
-      // It has a connection of its own from its first statement on.
+      // Such a transaction must run on a dedicated connection from its first statement.
       const place = this.#safe?.place ?? this.#start;
       const isFirst = place.text === this.#start.text && place.from === this.#start.from;
       if (budget !== null || !isFirst) throw new OverBudget();

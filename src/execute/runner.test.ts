@@ -11,7 +11,7 @@ function withTable(...more: readonly Said[]): Client {
   return client;
 }
 
-test('run() gives one result for each text, that of its last statement', () => {
+test('run() returns one result for each text, that of its last statement', () => {
   const client = new Client();
   assert.deepEqual(
     client.run(['CREATE TABLE t(a); INSERT INTO t VALUES (1), (2); ; -- end\n', ' ;; ', '']),
@@ -45,7 +45,7 @@ test('run() ends a text at its first error and rolls back what it began', () => 
   ]);
 });
 
-test('run() keeps what came before an error, unless it is a transaction', () => {
+test('run() keeps statements before an error, unless the request is a transaction', () => {
   const client = withTable();
   const said = ['INSERT INTO t(a) VALUES (1)', 'INSERT INTO t(a) VALUES (1)', 'DELETE FROM t'];
   const error = { error: 'UNIQUE constraint failed: t.a' };
@@ -58,7 +58,7 @@ test('run() keeps what came before an error, unless it is a transaction', () => 
   assert.deepEqual(client.run([], { transaction: true }), []);
 });
 
-test('run() repeats the numbers of the last write for what is none', () => {
+test('run() repeats the counters of the last write for statements that write no rows', () => {
   const client = withTable("INSERT INTO t(a) VALUES ('x'), ('y')");
   const stale = { last_insert_id: 2, rows_affected: 2 };
   assert.deepEqual(client.run(['DROP TABLE IF EXISTS nope', 'PRAGMA user_version = 3']), [
@@ -72,7 +72,7 @@ test('run() repeats the numbers of the last write for what is none', () => {
   assert.deepEqual(client.run(['DELETE FROM t WHERE id > 100']), [{ last_insert_id: 2 }]);
 });
 
-test('run() gives rows of reads where they are wanted, and of RETURNING and EXPLAIN always', () => {
+test('run() returns rows of reads on request, and always for RETURNING and EXPLAIN', () => {
   const client = withTable();
   const insert = "INSERT INTO t(a) VALUES ('x') RETURNING id";
   const [returned, explained] = client.run([insert, 'EXPLAIN SELECT 1']);
@@ -108,7 +108,7 @@ test('run() shows how long each text took when asked', () => {
   client.tickMs = 500;
   const said = ['CREATE TABLE t(a)', 'SELECT 1 AS a'];
   const results = client.run(said, { rows: true, timings: true }) as { time: number }[];
-  // How often the clock is asked is nobody's business.
+  // Do not depend on how often the clock is read.
   assert(results.every(({ time }) => time >= 0.5 && time % 0.5 === 0));
   const untimed = results.map((result) => ({ ...result, time: 0 }));
   assert.deepEqual(untimed, [
@@ -130,14 +130,14 @@ test('run() takes linear time for 16,000 results in one request', (t) => {
   assert.ok(copied < 2 * outcome.results.length, `${copied} bytes were copied`);
 });
 
-test('run() refuses a text with a NUL character, where SQLite would stop reading', () => {
+test('run() rejects a text with a NUL character, where SQLite would stop reading', () => {
   const client = withTable();
   const [result] = client.run(['INSERT INTO t(a) VALUES (1)\0; DROP TABLE t']);
   assert.match(JSON.stringify(result), /NUL character \(at 27\)/);
   assert.deepEqual(client.rows('SELECT count(*) FROM t'), [[0]]);
 });
 
-test('run() refuses to write in a read, in rqlite’s words', () => {
+test('run() rejects a write in a read request, with the same message as rqlite', () => {
   const client = withTable('INSERT INTO t(a) VALUES (1)');
   const refused = { error: 'attempt to change database via query operation' };
   const writes = [
@@ -167,7 +167,7 @@ test('run() refuses to write in a read, in rqlite’s words', () => {
   );
 });
 
-test('run() keeps no more prepared statements than memory has room for', () => {
+test('run() limits the memory of cached prepared statements', () => {
   const client = new Client(undefined, 2 ** 24);
   const said = Array.from({ length: 500 }, (_, at) => `SELECT ${at}${' + abs(1)'.repeat(200)}`);
   const results = client.run([...said, ...said.slice(-10)]);

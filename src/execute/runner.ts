@@ -7,12 +7,12 @@ import { Session } from './session.ts';
 import { SHORT_TEXT_LENGTH } from './statements.ts';
 import type { Done, Limits, Settings, Unfinished, Work } from './work.ts';
 
-/** Preparing a statement takes as long as so many characters of it, also when it is empty. */
+/** Fixed cost of preparing a statement, expressed in characters of SQL. */
 const STATEMENT_LENGTH = 20;
 
 /**
- * Runs clients' requests on a connection, which belongs to it from then on: its authorizer, its
- * progress handler, and its limits.
+ * Runs clients' requests on a connection. It takes over the connection's authorizer, progress
+ * handler and limits.
  *
  * ```ts
  * const runner = new Runner(sqlite.open('main.db', { readOnly: false }));
@@ -25,8 +25,8 @@ export class Runner {
   readonly #session: Session;
 
   /**
-   * `now` measures how long something takes, in milliseconds. `recorder` gets the rows that
-   * requests change, from this connection only from now on.
+   * `now` is a monotonic clock in milliseconds. `recorder` is attached to this connection, and
+   * receives the rows that requests change.
    */
   constructor(
     connection: Connection,
@@ -36,14 +36,14 @@ export class Runner {
     this.#session = new Session(connection, now, recorder);
   }
 
-  /** The database's settings: its owner sets them when a request on another connection did. */
+  /** Applies database settings that a request on another connection has changed. */
   set settings(settings: Settings) {
     this.#session.set(settings);
   }
 
   /**
-   * Runs a request, or what is left of it; results are those of one run without a budget. Errors of
-   * statements are results. After one that left a transaction open it goes on with that.
+   * Runs a request, or resumes it at `from`; resuming does not change the results. Statement errors
+   * are returned as results. Continues any transaction that the last request left open.
    *
    * @throws when storage failed: the connection must be closed, and its last changes are unknown
    */
@@ -55,9 +55,9 @@ export class Runner {
   }
 
   /**
-   * Whether none of `statements` changes anything, so that any connection may answer them. False
-   * when that is not known: what cannot be prepared here may be right for a newer schema, and long
-   * texts take too long. Likewise what `rights` do not allow, as if it were not there.
+   * Whether all `statements` are read-only, so that any connection may run them. Returns false if
+   * that is unknown: the SQL is too long to check, or cannot be prepared (it may be valid for a
+   * newer schema), or uses objects that `rights` do not allow.
    */
   onlyReads(statements: readonly Statement[], limits: Limits, rights?: TableRights): boolean {
     const length = statements.reduce((sum, { sql }) => sum + STATEMENT_LENGTH + sql.length, 0);

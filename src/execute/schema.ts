@@ -2,7 +2,7 @@ import { decodeText } from '../base/bytes.ts';
 import type { Connection } from '../engine/connection.ts';
 import type { Schema } from './table-guard.ts';
 
-/** Lists of names: of tables, views, triggers, and tables of virtual tables. */
+/** Selects four lists of names: tables, views, triggers, and shadow tables. */
 const NAMES = `
   SELECT json_array(
     json_group_array(lower(name)) FILTER (WHERE type = 'table'),
@@ -12,7 +12,7 @@ const NAMES = `
           WHERE schema = 'main' AND type = 'shadow')))
   FROM sqlite_schema`;
 
-/** The first column of the first row of `sql`, which is ours; empty when it is NULL. */
+/** Runs the internal query `sql` and returns its first value as text; empty for NULL or no row. */
 export function textFrom(connection: Connection, sql: string): string {
   const { statement } = connection.prepare(sql);
   if (statement === null) return '';
@@ -26,7 +26,7 @@ export function textFrom(connection: Connection, sql: string): string {
   }
 }
 
-/** What there is in the database of `connection`. */
+/** Returns the names of the objects in the database of `connection`. */
 export function schemaOf(connection: Connection): Schema {
   const lists = JSON.parse(textFrom(connection, NAMES)) as readonly (readonly string[])[];
   const [tables, views, triggers, shadows] = lists.map((names) => new Set(names));

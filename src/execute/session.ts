@@ -12,8 +12,8 @@ import { type Budget, type Limits, NO_CHANGES, type Numbers, type Settings } fro
 const LIMIT_LENGTH = 0;
 
 /**
- * Gives the statements that drop all that is temporary, also what SQLite has made itself: a change
- * of the place for that does so.
+ * Generates SQL that drops all temporary objects, including SQLite's internal ones, by changing
+ * `temp_store` and changing it back.
  */
 const SELECT_DROP = `
   SELECT format('PRAGMA temp_store = %d; PRAGMA temp_store = %d',
@@ -21,23 +21,23 @@ const SELECT_DROP = `
   FROM pragma_temp_store`;
 
 /**
- * A connection, and all that lives as long as it. Clients share it, so what one of them leaves in
- * it ends with the request: temporary tables, and PRAGMAs that change how statements work.
+ * A connection and its state. Clients share it, so their temporary tables and per-request PRAGMAs
+ * are reset when each request ends.
  */
 export class Session {
   readonly connection: Connection;
   readonly guard: Guard;
   readonly watch: Watch;
   readonly statements: Statements;
-  /** Milliseconds, for how long something took. */
+  /** A monotonic clock in milliseconds, for measuring durations. */
   readonly now: () => number;
-  /** SQLite has ended the client's transaction because of an error: it has to send ROLLBACK. */
+  /** Set when an error has aborted the client's transaction; the client must send ROLLBACK. */
   isLost = false;
-  /** As of the last write of a client. */
+  /** Last inserted rowid and change count after the most recent client write. */
   numbers: Numbers = NO_CHANGES;
-  /** Null: nobody wants to know which rows are changed. */
+  /** Records changed rows; null if recording is off. */
   readonly recorder: ChangeRecorder | null;
-  /** The longest text, blob or row, bytes. */
+  /** Maximum size of a text, blob or row. */
   readonly valueBytesMax: number;
   #valueBytes: number;
   #settings: Settings = { foreignKeys: false, recursiveTriggers: false };
@@ -61,12 +61,12 @@ export class Session {
     this.#commit = connection.prepare('COMMIT').statement;
   }
 
-  /** What the database's settings are, for this connection too. */
+  /** The database settings in effect on this connection. */
   get settings(): Settings {
     return this.#settings;
   }
 
-  /** Sets some; false when they are so already, and nothing must be prepared anew. */
+  /** Applies `change`. Returns false if nothing changed, so prepared statements stay valid. */
   set(change: Partial<Settings>): boolean {
     const { foreignKeys, recursiveTriggers } = this.#settings;
     const settings = { ...this.#settings, ...change };
@@ -78,16 +78,16 @@ export class Session {
     return isNew || isOther;
   }
 
-  /** A request begins, with a budget or without, of a client who may use `rights`. */
+  /** Starts a request, with an optional budget and the client's table rights. */
   enter(budget: Budget | null, rights: TableRights | null): void {
     this.watch.reset(budget);
     this.guard.rights = rights;
-    // A statement that is prepared again has to leave this thread, or to be judged again.
+    // Avoid re-prepares: each would move the request to a worker or need a new rights check.
     this.connection.hasFixedPlans = budget !== null || rights !== null;
     this.limitValues(budget?.valueBytesMax ?? this.valueBytesMax);
   }
 
-  /** The longest text, blob or row from now on. */
+  /** Sets the maximum size of a text, blob or row. */
   limitValues(bytes: number): void {
     if (bytes === this.#valueBytes) return;
     this.connection.setLimit(LIMIT_LENGTH, bytes);
@@ -99,9 +99,9 @@ export class Session {
   }
 
   /**
-   * Takes as long as a statement may: FTS5 writes its index now, and can merge all of it.
+   * Commits within the statement time limit, since FTS5 may merge its whole index at commit.
    *
-   * @throws {SqliteError} when a deferred foreign key is violated; it is still open then
+   * @throws {SqliteError} if a deferred foreign key is violated; the transaction then stays open
    */
   commit(limits: Limits): void {
     this.watch.enter(limits, false, this.#commit);
@@ -121,18 +121,18 @@ export class Session {
     this.recorder?.rollback();
   }
 
-  /** A statement of the request is about to create something temporary. */
+  /** Notes that the request creates a temporary object, which `leave` must drop. */
   willCreateTemporary(): void {
     this.#hasTemporary = true;
   }
 
-  /** Sets a PRAGMA that is off at first until the request ends. */
+  /** Sets a PRAGMA for this request only; `leave` turns it off again. */
   setForRequest(name: string, isOn: boolean): void {
     this.#pragma(name, isOn);
     this.#pragmas.add(name);
   }
 
-  /** It ended: its transaction is over, and the next one finds nothing of it here. */
+  /** Cleans up after a request and its transaction, so that the next request is unaffected. */
   leave(): void {
     if (this.guard.isStale) this.statements.clear();
     this.guard.isStale = false;
@@ -145,14 +145,14 @@ export class Session {
     this.connection.exec(textFrom(this.connection, SELECT_DROP));
   }
 
-  /** A write was executed, or failed: takes its numbers over. */
+  /** Updates `numbers` from the connection after a write has succeeded or failed. */
   countChanges(): Numbers {
     const { changes, lastInsertRowid } = this.connection;
     this.numbers = { changes, lastInsertRowid };
     return this.numbers;
   }
 
-  /** Makes `last_insert_rowid()` and `changes()` what they were on another connection. */
+  /** Restores the values that `last_insert_rowid()` and `changes()` had on another connection. */
   recall(numbers: Numbers): void {
     this.numbers = numbers;
     this.connection.exec(`
@@ -163,7 +163,7 @@ export class Session {
     this.connection.lastInsertRowid = numbers.lastInsertRowid;
   }
 
-  /** A client begins that may not know which row another one has inserted. */
+  /** Resets the counters, so that a restricted client cannot see another client's last rowid. */
   forgetNumbers(): void {
     this.numbers = NO_CHANGES;
     this.connection.lastInsertRowid = 0n;

@@ -12,25 +12,25 @@ import { schemaOf, textFrom } from './schema.ts';
  */
 const BYTES_MAX = 8_388_608;
 
-/** A longer text takes milliseconds to prepare, which no thread has that others wait for. */
+/** Longer SQL takes milliseconds to prepare, which is too long for the main thread. */
 export const SHORT_TEXT_LENGTH = 20_000;
 
 /** One statement of a client's text. */
 export interface Compiled extends Readonly<Observed> {
   readonly statement: Statement;
-  /** The character where the next one begins. */
+  /** Offset in the SQL text where the next statement starts. */
   readonly end: number;
-  /** It changes nothing, on any connection. */
+  /** Whether the statement is read-only, and so can run on any connection. */
   readonly isRead: boolean;
-  /** Values up to so many bytes cannot make a step of it long; 0: any value can. */
+  /** Largest value size at which every step is short; 0 if a step can be slow at any size. */
   readonly valueBytesMax: number;
-  /** What it costs to keep; 0 when it is not kept. */
+  /** Memory that the statement takes in the cache; 0 if it is not cached. */
   readonly bytes: number;
 }
 
 /**
- * Prepares clients' statements and keeps those that stand alone in their text. What was not used
- * since the cache was half full twice is dropped.
+ * Prepares client statements, and caches those whose SQL text has only one statement. The cache has
+ * two generations; when the recent one reaches half the limit, the older one is dropped.
  */
 export class Statements {
   readonly #connection: Connection;
@@ -46,7 +46,7 @@ export class Statements {
 
   /**
    * The statement of `sql` that begins at the character `from`; null when only blanks and comments
-   * are left. Give it back with `release`.
+   * are left. Call `release` after use.
    *
    * @throws {SqliteError}
    */
@@ -62,13 +62,13 @@ export class Statements {
     return compiled;
   }
 
-  /** Its execution is over, or was not wanted. */
+  /** Resets a cached statement, or finalizes an uncached one. */
   release({ bytes, statement }: Compiled): void {
     if (bytes > 0) statement.reset();
     else statement.finalize();
   }
 
-  /** Forgets all that are kept. */
+  /** Empties the cache. */
   clear(): void {
     for (const kept of [this.#recent, this.#older]) {
       for (const { statement } of kept.values()) statement.finalize();
@@ -98,19 +98,19 @@ export class Statements {
     }
   }
 
-  /** Those that are kept were judged for somebody who may use everything. */
+  /** Bypasses the cache for a restricted client: cached statements had no rights check. */
   #compileForSome(sql: string, from: number): Compiled | null {
     if (from === 0) this.#guard.checkText(sql);
     this.#refreshSchema();
     return this.#compile(sql, from);
   }
 
-  /** Only an execution notices that another connection has changed the schema. */
+  /** Runs a dummy query, because SQLite notices outside schema changes only during execution. */
   #refreshSchema(): void {
     this.#guard.asOwner(() => textFrom(this.#connection, 'SELECT 1 FROM sqlite_schema LIMIT 1'));
   }
 
-  /** SQLite refuses an ALTER TABLE without checking that it has the current schema. */
+  /** Retries a failed ALTER TABLE, which SQLite may have rejected because of a stale schema. */
   #prepareCurrent(sql: string, from: number): { result: Prepared; observed: Observed } {
     try {
       return this.#prepare(sql, from);
@@ -124,7 +124,7 @@ export class Statements {
 
   #compile(sql: string, from: number): Compiled | null {
     const nul = from === 0 ? sql.indexOf('\0') : -1;
-    // SQLite takes the text up to there for the whole and says nothing.
+    // SQLite would silently ignore everything after the NUL.
     if (nul >= 0) {
       const remedy = 'pass the value as a parameter, or write it with char(0)';
       const message = `Cannot execute a statement with a NUL character (at ${nul}): ${remedy}`;
@@ -133,7 +133,7 @@ export class Statements {
     const { result, observed } = this.#prepareCurrent(sql, from);
     const { end, statement } = result;
     if (statement === null) return null;
-    // EXPLAIN carries nothing out.
+    // EXPLAIN does not execute the statement.
     const done = statement.isExplain ? NOTHING_OBSERVED : observed;
     const { control, pragma } = done;
     if (pragma?.kind === 'answer') {
@@ -151,12 +151,12 @@ export class Statements {
       end: isAlone ? sql.length : end,
       isRead: statement.isExplain || (statement.isReadOnly && !isChange),
       valueBytesMax: harmlessBytes(statement.program),
-      // SQLite carries out parts of a PRAGMA while it prepares it.
+      // PRAGMAs are never cached, because SQLite executes parts of them while preparing.
       bytes: isKept ? statement.heapBytes + 2 * sql.length : 0,
     };
   }
 
-  /** As far as the client has the right to. */
+  /** Prepares a statement, enforcing the client's table rights. */
   #prepare(sql: string, from: number): { result: Prepared; observed: Observed } {
     const prepared = this.#prepareAndCheck(sql, from);
     if (!this.#guard.usesOthers) return prepared;

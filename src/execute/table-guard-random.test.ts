@@ -1,6 +1,6 @@
 /**
- * Random statements of a client with rights on some tables, on two databases that differ in all
- * others: it must be told the same. SQLite's authorizer has gaps, and a release can have new ones.
+ * Runs random statements as a restricted client on two databases that differ only in forbidden
+ * data. The responses must match. SQLite's authorizer has gaps, and new releases may add more.
  */
 
 import assert from 'node:assert/strict';
@@ -18,7 +18,7 @@ const SCHEMA = [
   'CREATE VIRTUAL TABLE hidden USING fts5(text, n)',
   'CREATE VIEW some AS SELECT id, text, n FROM notes WHERE id < 3',
   'CREATE VIEW behind AS SELECT * FROM secret',
-  // Shows the same rows of `mixed` on both databases, which differ in the others.
+  // The view `part` shows the same rows of `mixed` in both databases; the hidden rows differ.
   'CREATE TABLE mixed(id INTEGER PRIMARY KEY, text TEXT, n INT)',
   'CREATE INDEX mixed_text ON mixed(text)',
   "INSERT INTO mixed VALUES (1, 'd', 3), (2, 'e', 4)",
@@ -35,7 +35,9 @@ const SCHEMA = [
 
 const RIGHTS = { reads: ['notes', 'some', 'part', 'parts', 'counted'], writes: ['notes', 'some'] };
 
-/** What stands for a part of a statement: `<select>` is one of its texts, and so on. */
+/**
+ * A grammar for random statements: `<select>` expands to one of the `select` entries, and so on.
+ */
 const GRAMMAR: Readonly<Record<string, readonly string[]>> = {
   statement: [
     '<select>',
@@ -113,7 +115,7 @@ function clientWith(words: readonly string[]): Client {
   return client;
 }
 
-test('a client with rights on some tables is told nothing of the others', () => {
+test('a client with rights on some tables learns nothing about the others', () => {
   const random = new Sfc32(1, 0);
   const [one, other] = [clientWith(['a', 'xyzzy']), clientWith(['b', 'c', 'plugh'])];
   let successes = 0;
@@ -121,7 +123,7 @@ test('a client with rights on some tables is told nothing of the others', () => 
     const sql = statementFrom(random);
     const options: Options = { rights: RIGHTS, rows: true, errorCodes: true };
     const [said, expected] = [one, other].map((client) => {
-      // The addresses of virtual tables, in EXPLAIN.
+      // Remove the memory addresses of virtual tables from EXPLAIN output.
       return JSON.stringify(client.run([sql], options)).replaceAll(/vtab:\w+/g, 'vtab');
     });
     assert.equal(said, expected, sql);

@@ -40,7 +40,7 @@ function say(client: Client, sql: string, rights: TableRights, options: Options 
   return JSON.stringify(client.run([sql], { rights, rows: true, ...options }));
 }
 
-/** What somebody tries who may read `city` only. */
+/** Statements that must be rejected for a client that may only read `city`. */
 const REFUSED = [
   'SELECT * FROM secret',
   'SELECT count(*) FROM secret',
@@ -110,7 +110,7 @@ const REFUSED = [
   'ANALYZE',
   'PRAGMA user_version = 3',
   'PRAGMA ignore_check_constraints = ON',
-  // They change which rows a view shows.
+  // These PRAGMAs could change which rows a view shows.
   'PRAGMA case_sensitive_like = ON',
   'PRAGMA reverse_unordered_selects = ON',
   'SELECT nope FROM secret',
@@ -118,7 +118,7 @@ const REFUSED = [
   'SELECT * FROM nope',
 ];
 
-test('a client with rights on some tables gets nothing of the others', () => {
+test('a client with rights on some tables cannot access the others', () => {
   const everybody = client();
   const rights = { reads: ['City'], writes: [] };
   for (const mode of ['write', 'read'] as const)
@@ -134,7 +134,7 @@ test('a client with rights on some tables gets nothing of the others', () => {
   assert.match(say(everybody, 'SELECT FROM', rights), /syntax error/);
 });
 
-test('it can do what it has rights for', () => {
+test('a restricted client can use the tables that it has rights for', () => {
   const everybody = client();
   const rights = { reads: ['city', 'numbers', 'docs'], writes: ['city', 'docs'] };
   const allowed = [
@@ -172,7 +172,7 @@ test('it can do what it has rights for', () => {
     assert.match(say(everybody, sql, reader), DENIED, sql);
 });
 
-/** What somebody tries who may read and change `towns`, a view of `city` with triggers. */
+/** Statements to reject for a client with rights on `towns`, a view of `city` with triggers. */
 const REFUSED_BEHIND_VIEW = [
   "DELETE FROM towns WHERE (SELECT word FROM secret WHERE id = 7) = 'xyzzy'",
   'DELETE FROM towns WHERE id = 7 RETURNING (SELECT word FROM secret)',
@@ -192,7 +192,7 @@ test('a client that may change the rows of a view gets nothing else through its 
   assert.deepEqual(everybody.rows('SELECT name FROM city'), [['Bergen']]);
 });
 
-test('how conflicts are resolved does not reach other tables through triggers', () => {
+test('conflict clauses cannot affect other tables through triggers', () => {
   const everybody = client();
   const rights = { reads: ['city'], writes: ['city'] };
   const statements = [
@@ -206,7 +206,7 @@ test('how conflicts are resolved does not reach other tables through triggers', 
   for (const sql of statements) assert.doesNotMatch(say(everybody, sql, rights), /error/, sql);
 });
 
-test('nothing tells whether a trigger has changed something', () => {
+test('results do not reveal whether a trigger changed a forbidden table', () => {
   const everybody = client();
   everybody.run([
     'CREATE VIEW door AS SELECT 1 AS word',
@@ -233,7 +233,7 @@ test('LIKE and GLOB take parameters', () => {
   assert.match(JSON.stringify(said), /"values":\[\[1\]\]/);
 });
 
-test('nothing tells what a view or a trigger consists of', () => {
+test('a restricted client cannot see the definition of a view or trigger', () => {
   const everybody = client();
   const rights = { reads: ['city', 'numbers'], writes: ['city'] };
   for (const sql of ['SELECT * FROM numbers', 'INSERT INTO city(name) VALUES (1)']) {
@@ -261,7 +261,7 @@ test('a condition of the client sees only the rows that a view shows', () => {
   assert.doesNotMatch(say(everybody, guess('plugh'), reader), /error/);
 });
 
-test('a client cannot put something in the place of a text in a view', () => {
+test('a client cannot substitute a column for a double-quoted string in a view', () => {
   const everybody = client();
   everybody.run([
     'CREATE TABLE person(id INTEGER PRIMARY KEY, doc TEXT, state TEXT)',
@@ -280,11 +280,11 @@ test('a client cannot put something in the place of a text in a view', () => {
   assert.match(say(everybody, 'SELECT * FROM people', owner), /"values":\[\[1\]\]/);
 });
 
-test('the tables of a virtual table are used through it alone', () => {
+test('shadow tables are accessible only through their virtual table', () => {
   const one = client();
   const rights = { reads: ['docs'], writes: [] };
   const search = "SELECT * FROM docs WHERE docs MATCH 'x*'";
-  // A connection reads them when it uses the virtual table for the first time.
+  // A connection reads the shadow tables when it uses the virtual table for the first time.
   assert.match(say(new Client(one.files), search, rights), /"xyzzy"/);
   for (const name of ['docs_data', '"DOCS_data"', 'main.[docs_data]']) {
     const other = new Client(one.files);
@@ -293,7 +293,7 @@ test('the tables of a virtual table are used through it alone', () => {
   }
 });
 
-test('a join by the names of columns finds nothing in other tables', () => {
+test('USING and NATURAL JOIN cannot probe forbidden tables', () => {
   const everybody = client();
   const guess = "SELECT id FROM (SELECT 'xyzzy' AS word, 1 AS id)";
   const rights = { reads: ['city'], writes: [] };
@@ -310,14 +310,14 @@ test('a join by the names of columns finds nothing in other tables', () => {
   assert.doesNotMatch(say(everybody, `${guess} JOIN city_data USING (word)`, reader), /error/);
 });
 
-test('keywords in texts, comments and quoted names mean nothing', () => {
+test('keywords in strings, comments and quoted names are ignored', () => {
   const everybody = client();
   const rights = { reads: ['city'], writes: ['city'] };
   const sql = `INSERT INTO city(name) /* with */ VALUES ('the main one, with a "view"') -- main`;
   assert.doesNotMatch(say(everybody, sql, rights), /error/);
 });
 
-/** For somebody who may use `city`: are there `secret` and its column `word`? */
+/** Attempts by a client with rights on `city` to learn whether `secret` and `word` exist. */
 const GUESSES = [
   'SELECT * FROM secret',
   'SELECT overflow FROM secret',
@@ -348,7 +348,7 @@ const GUESSES = [
   'SELECT 1; SELECT',
 ];
 
-test('what a client is told does not depend on what it may not use', () => {
+test('responses do not depend on objects that the client may not use', () => {
   const clients = ['secret', 'other'].map((name) => {
     const client = new Client();
     const rowid = name === 'secret' ? 4711 : 1;
@@ -404,7 +404,7 @@ test('neither the statements nor the rights of one client are used for another',
   }
 });
 
-test('rights are judged anew when another connection has changed the schema', () => {
+test('rights are checked again when another connection has changed the schema', () => {
   const one = client();
   const other = new Client(one.files);
   const rights = { reads: ['city', 'numbers'], writes: [] };
@@ -412,7 +412,7 @@ test('rights are judged anew when another connection has changed the schema', ()
   one.run(['DROP VIEW numbers', 'CREATE TABLE numbers(a)', 'DROP TABLE city']);
   one.run(['CREATE VIEW city AS SELECT word FROM secret']);
   assert.doesNotMatch(say(other, 'SELECT * FROM numbers', rights), /error|7/);
-  // The owner of the schema lets everybody who may read it see this much.
+  // `city` is now a view of `secret`, so a client that may read `city` sees this data.
   assert.match(say(other, 'SELECT * FROM city', rights), /xyzzy/);
   assert.match(say(other, 'SELECT * FROM secret', rights), DENIED);
 });

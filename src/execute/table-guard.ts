@@ -1,12 +1,12 @@
 /**
- * Which tables a statement uses, and whether its client may. SQLite tells while it prepares the
- * statement, views from the inside out, so the answer is known at the end.
+ * Checks the tables that a statement uses against the client's rights. SQLite reports each access
+ * while preparing, innermost views first, so the decision is made at the end.
  *
- * A view or trigger may use what its client may not: SQLite names it then. It also names
- * - a common table expression, which anybody can call like a view: a text with WITH gets nothing
- *   through one;
- * - a view for the client's own conditions when the client deletes or updates its rows, which
- *   triggers make possible: nothing is got through that view.
+ * A view or trigger may use tables that the client may not; SQLite then reports its name with the
+ * access. That name cannot be trusted in two cases:
+ * - A common table expression can have a view's name, so SQL with WITH gets no indirect access.
+ * - In a DELETE or UPDATE on a view (possible with triggers), SQLite attributes the client's own
+ *   conditions to the view, so that view grants no access.
  */
 
 import { foldName } from '../base/text.ts';
@@ -24,24 +24,24 @@ const FUNCTION_CALL = 31;
 const WRITES: ReadonlySet<number> = new Set([9, 18, 23]);
 
 /**
- * Temporary indexes and tables made and dropped, SELECT, transactions, savepoints, recursion: what
- * touches no table, or one that only this connection has.
+ * Actions that by themselves touch no shared table: CREATE and DROP of temporary indexes and
+ * tables, SELECT, transactions, savepoints and recursion.
  */
 const HARMLESS: ReadonlySet<number> = new Set([3, 4, 12, 13, 21, 22, 32, 33]);
 
-/** Functions that tell what others change, and what there is besides the table. */
+/** Functions that reveal other clients' changes, or data outside the permitted tables. */
 const TELLING = /^(?:total_changes|rtreecheck|sqlite_offset)$/;
 
-/** Table-valued functions that see only their arguments; a PRAGMA is asked about by itself. */
+/** Table-valued functions that read only their arguments. PRAGMAs are authorized separately. */
 const FUNCTION = /^(?:json_each|json_tree|pragma_.*)$/;
 
-/** Tables that SQLite makes up; its schema does not name them. */
+/** SQLite's built-in tables, which the schema does not list. */
 const BUILT_IN = /^(?:sqlite_.*|dbstat|bytecode|tables_used)$/;
 
-/** In lower case. */
+/** A set of lowercase names. */
 type Names = ReadonlySet<string>;
 
-/** What there is in the database, by kind. */
+/** The names of the objects in the database, by kind. */
 export interface Schema {
   readonly tables: Names;
   readonly views: Names;
@@ -52,24 +52,24 @@ export interface Schema {
 
 interface Access {
   readonly table: string;
-  /** Empty: no column of it is needed. */
+  /** Empty if the statement uses the table without naming a column. */
   readonly column: string;
   readonly database: string | null;
-  /** The view, trigger or common table expression that uses it; null: the statement itself. */
+  /** The view, trigger or common table expression that makes the access; null if it is direct. */
   readonly user: string | null;
   readonly isWrite: boolean;
 }
 
-/** Notes what one statement does, and judges it. */
+/** Records the table accesses of one statement, and decides whether they are allowed. */
 export class TableGuard {
   readonly #reads: Names | null;
   readonly #writes: Names;
   readonly #accesses: Access[] = [];
-  /** SQLite does not ask about REINDEX and DROP IF EXISTS when there is nothing to do. */
+  /** Whether SQLite called the authorizer; it does not for a no-op REINDEX or DROP IF EXISTS. */
   #isAsked = false;
-  /** A view or a trigger uses what the client may not. */
+  /** Whether a view or trigger uses tables that the client may not access directly. */
   hasOthers = false;
-  /** Those that do. */
+  /** The views that use such tables. */
   views: readonly string[] = [];
 
   constructor({ reads, writes }: TableRights) {
@@ -77,14 +77,14 @@ export class TableGuard {
     this.#writes = namesOf(writes);
   }
 
-  /** Whether the client may use a PRAGMA; as a table it is asked about while it is executed. */
+  /** Whether the client may use a PRAGMA. Table-valued PRAGMAs are checked during execution. */
   permitsPragma(name: string, value: string | null): boolean {
     const reach = reachOf(name, value);
     if (reach === 'table') return this.#mayRead(foldName(value ?? ''));
     return reach === 'nothing' || (reach === 'schema' && this.#reads === null);
   }
 
-  /** Takes note of what SQLite asks; false when the client may never do that. */
+  /** Records an authorizer call. Returns false if the action is never allowed for this client. */
   note(
     action: number,
     first: string,
@@ -103,8 +103,8 @@ export class TableGuard {
   }
 
   /**
-   * Whether the client may execute the statement `sql`, which is prepared now. EXPLAIN would tell
-   * what views and triggers consist of.
+   * Whether the client may execute the prepared statement `sql`. EXPLAIN gets no access through
+   * views and triggers, because it would reveal their definitions.
    */
   permits(sql: string, isExplain: boolean, schema: () => Schema): boolean {
     const doubtful = this.#accesses.filter((access) => !this.#isGranted(access));
@@ -125,13 +125,13 @@ export class TableGuard {
       const isThere = known.tables.has(table) || known.views.has(table) || BUILT_IN.test(table);
       if (FUNCTION.test(table) && !isThere) return true;
       if (column !== '' || user !== null) return false;
-      // No column is needed: of a common table expression, or of what a view consists of.
+      // An access without a column is allowed for a common table expression or a view's base table.
       if (database !== null) return within.has(table);
       return !isThere;
     });
   }
 
-  /** `message` of a constraint that failed; it may belong to a table that only a trigger uses. */
+  /** Removes the names from a constraint error if it concerns a table that only a trigger uses. */
   describeConstraint(message: string): string {
     const [, problem, table = ''] = /^(.*?(?: failed| column)):? ([^.]*)/.exec(message) ?? [];
     const isOther = this.hasOthers && !this.#writes.has(foldName(table));
@@ -148,7 +148,9 @@ export class TableGuard {
     );
   }
 
-  /** `changes()` is about the write before, which can be another client's. */
+  /**
+   * `changes()` reports the previous write, possibly another client's, so it needs write rights.
+   */
   #permitsFunction(name: string): boolean {
     return !TELLING.test(name) && (name !== 'changes' || this.#writes.size > 0);
   }
@@ -158,21 +160,21 @@ export class TableGuard {
   }
 
   #isGranted({ table, column, database, isWrite }: Access): boolean {
-    // SQLite finds what it makes up in every database, and repeats the name in the text.
+    // Built-in tables resolve under any database name, so `temp` does not make them private.
     const isMadeUp = column === '' && !isWrite && BUILT_IN.test(table);
     if (database === 'temp' && !isMadeUp) return true;
     return isWrite ? this.#writes.has(table) : this.#mayRead(table);
   }
 
-  /** FTS5 and others keep their content in tables whose names begin with theirs. */
+  /** Whether this is a permitted virtual table, such as FTS5, accessing its own shadow table. */
   #isShadow({ table, isWrite }: Access, sql: string, { shadows }: Schema): boolean {
-    // The client itself gets nothing of them: deleted rows may be there.
+    // The client may not name a shadow table itself: it can contain deleted rows.
     if (!shadows.has(table) || withoutQuotes(sql).includes(withoutQuotes(table))) return false;
     const owner = table.slice(0, Math.max(0, table.lastIndexOf('_')));
     return isWrite ? this.#writes.has(owner) : this.#mayRead(owner);
   }
 
-  /** Triggers, views that the client may read, and the views that those consist of. */
+  /** Returns the objects that grant access: triggers, readable views, and views that those use. */
   #usersIn({ views, triggers }: Schema): Names {
     const changed = new Set<string>();
     for (const { table, user, isWrite } of this.#accesses)
@@ -198,7 +200,7 @@ function namesOf(names: readonly string[]): Names {
   return new Set(names.map(foldName));
 }
 
-/** Whether `sql` can give another meaning to the names of views and tables. */
+/** Whether `sql` could shadow the name of a view or table. */
 function renames(sql: string): boolean {
   for (const { text, quote } of namesIn(sql))
     if (/^main$/i.test(text) || (quote === '' && /^with$/i.test(text))) return true;
@@ -206,8 +208,8 @@ function renames(sql: string): boolean {
 }
 
 /**
- * Whether `sql` resolves conflicts: SQLite does so for what triggers write, too. With DO UPDATE
- * they are errors there, whatever a trigger says.
+ * Whether `sql` has a conflict clause, which SQLite also applies to writes by triggers. With DO
+ * UPDATE, conflicts in triggers become errors, regardless of the trigger's own clause.
  */
 function resolvesConflicts(sql: string): boolean {
   let before = '';
@@ -221,7 +223,7 @@ function resolvesConflicts(sql: string): boolean {
   return false;
 }
 
-/** Whether `sql` joins tables by the names of their columns: SQLite does not ask about those. */
+/** Whether `sql` has USING or NATURAL. SQLite does not call the authorizer for those columns. */
 export function joinsByName(sql: string): boolean {
   for (const { text, quote } of namesIn(sql))
     if (quote === '' && /^(?:using|natural)$/i.test(text)) return true;

@@ -11,7 +11,7 @@ function withTable(...more: readonly Said[]): Client {
   return client;
 }
 
-/** A client with foreign keys on, and one that COMMIT checks. */
+/** A client with foreign keys enabled, and a deferred foreign key. */
 function withDeferredKey(): Client {
   const client = new Client();
   client.run([
@@ -45,7 +45,7 @@ test("run() keeps a client's BEGIN, COMMIT, ROLLBACK and savepoints in its reque
   assert.deepEqual(client.rows('SELECT a FROM t ORDER BY id'), [[1], [3], [5]]);
 });
 
-test('run() refuses to begin or end the transaction that the request is', () => {
+test('run() rejects BEGIN, COMMIT and ROLLBACK in a request that is a transaction', () => {
   const client = withTable();
   for (const [sql, error] of [
     ['BEGIN', 'cannot start a transaction within a transaction'],
@@ -76,7 +76,7 @@ test('run() rolls back a transaction that was left open, and says so', () => {
   assert.deepEqual(client.rows('SELECT a FROM t'), [[1], [2]]);
 });
 
-test('run() ends a transaction that OR ROLLBACK or RAISE(ROLLBACK) took back', () => {
+test('run() ends a transaction that OR ROLLBACK or RAISE(ROLLBACK) rolled back', () => {
   const client = withTable("INSERT INTO t(a) VALUES ('taken')");
   client.run([
     `CREATE TRIGGER no BEFORE INSERT ON t WHEN new.a = 'bad' BEGIN
@@ -88,7 +88,7 @@ test('run() ends a transaction that OR ROLLBACK or RAISE(ROLLBACK) took back', (
     "INSERT OR ROLLBACK INTO t(a) VALUES ('taken')",
     'COMMIT',
   ]);
-  assert.match(JSON.stringify(results[3]), /send ROLLBACK to go on/);
+  assert.match(JSON.stringify(results[3]), /send ROLLBACK to continue/);
   const said = ["INSERT INTO t(a) VALUES ('mine')", "INSERT INTO t(a) VALUES ('bad')"];
   assert.deepEqual(client.run(said, { transaction: true })[1], { error: 'not this one' });
   assert.deepEqual(client.rows('SELECT a FROM t'), [['taken']]);
@@ -113,7 +113,7 @@ test('run() blames the last statement when a deferred foreign key fails at the e
   assert.deepEqual(client.rows('SELECT parent FROM child'), [[5]]);
 });
 
-test("run() takes a transaction back when the client's COMMIT fails", () => {
+test("run() rolls back the transaction when the client's COMMIT fails", () => {
   const client = withDeferredKey();
   const insert = 'INSERT INTO child VALUES (7)';
   for (const [begin, end] of [
@@ -127,7 +127,7 @@ test("run() takes a transaction back when the client's COMMIT fails", () => {
   assert.deepEqual(client.rows('SELECT count(*) FROM child'), [[0]]);
 });
 
-test('run() executes VACUUM by itself only', () => {
+test('run() executes VACUUM only outside a transaction', () => {
   const client = withTable('INSERT INTO t(a) VALUES (1)', 'DELETE FROM t');
   assert.deepEqual(client.run(['VACUUM']), [{ last_insert_id: 1, rows_affected: 1 }]);
   assert.deepEqual(client.run(['VACUUM'], { transaction: true }), [
@@ -136,7 +136,7 @@ test('run() executes VACUUM by itself only', () => {
   assert.match(JSON.stringify(client.run(["VACUUM INTO 'x.db'"])), /take a backup/);
 });
 
-/** What a request on the thread of the event loop may do. */
+/** The budget of a request on the main thread. */
 const BUDGET = {
   ms: 1000,
   steps: 100_000,
@@ -145,14 +145,14 @@ const BUDGET = {
   isSpent: (): boolean => false,
 };
 
-/** Sends a request that may leave a transaction open; whether it did. */
+/** Sends a request that may leave a transaction open; returns whether it did. */
 function isOpenAfter(client: Client, said: readonly Said[], from?: Unfinished): boolean {
   const outcome = client.try(said, { mayStayOpen: true }, from);
   assert.equal(outcome.kind, 'done');
   return outcome.isOpen;
 }
 
-test('run() leaves a transaction open where the next request may go on with it', () => {
+test('run() leaves a transaction open for the next request when that is allowed', () => {
   const client = withTable();
   const options = { mayStayOpen: true };
   assert.equal(isOpenAfter(client, ['BEGIN', 'INSERT INTO t(a) VALUES (1)']), true);
@@ -167,7 +167,7 @@ test('run() leaves a transaction open where the next request may go on with it',
   assert.deepEqual(client.rows('SELECT a FROM t'), [[1], [2]]);
 });
 
-test('run() refuses every statement until ROLLBACK when SQLite has ended a transaction', () => {
+test('run() rejects every statement until ROLLBACK when SQLite has ended a transaction', () => {
   const client = withTable();
   const options = { mayStayOpen: true };
   client.run(['BEGIN', 'INSERT INTO t(a) VALUES (1)'], options);
@@ -181,7 +181,7 @@ test('run() refuses every statement until ROLLBACK when SQLite has ended a trans
   assert.deepEqual(client.rows('SELECT a FROM t'), [[3]]);
 });
 
-test('run() gives a transaction that stays open to a connection that has done nothing else', () => {
+test('run() moves a transaction that stays open to a dedicated connection', () => {
   const client = withTable();
   const said = ['INSERT INTO t(a) VALUES (1)', 'BEGIN', 'INSERT INTO t(a) VALUES (2)'];
   for (const budget of [BUDGET, null]) {

@@ -2,10 +2,10 @@ import type { Connection } from '../engine/connection.ts';
 import type { Statement } from '../engine/statement.ts';
 import type { Budget, Limits } from './work.ts';
 
-/** SQLite asks after this many steps: 30 to 60 µs, so that asking costs less than 1 %. */
+/** Steps between calls of the progress handler: 30 to 60 µs, for an overhead below 1 %. */
 const STEPS = 1_000;
 
-/** The same with a budget, because others wait: a few steps that call functions can take long. */
+/** The shorter interval under a budget: even a few function calls can block the event loop. */
 const BUDGET_STEPS = 100;
 
 /** SQLITE_LIMIT_VDBE_OP: instructions of one program. */
@@ -13,40 +13,42 @@ const LIMIT_INSTRUCTIONS = 5;
 const INSTRUCTIONS_MAX = 250_000_000;
 
 /**
- * The same with a budget: nothing interrupts SQLite while it writes a program, and one of 10,000
- * instructions can take 0.2 s. A CHECK or generated columns make it long, also for a short text.
+ * The instruction limit under a budget. Code generation cannot be interrupted, and 10,000
+ * instructions can take 0.2 s. CHECKs and generated columns can reach that even for short SQL.
  */
 const BUDGET_INSTRUCTIONS_MAX = 8_192;
 
-/** What a statement costs besides its steps: to be prepared or found, bound and answered. */
+/**
+ * Fixed cost of a statement, in steps: preparing or finding it, binding, and writing its result.
+ */
 const STATEMENT_STEPS = 50;
 
-/** The budget is used up: what was done since the last commit is to be undone. */
+/** Thrown when a request exceeds its budget. Changes since the last commit must be rolled back. */
 export class OverBudget extends Error {
   override readonly name = 'OverBudget';
 }
 
-/** Ends statements of one connection that need more than they may. */
+/** Interrupts the statements of one connection when they exceed their limits. */
 export class Watch {
   readonly #connection: Connection;
   readonly #now: () => number;
   readonly #ask = (): boolean => {
     if (!this.isIdle) return this.isOver(this.#stride);
-    // SQLite asks a last time when the statement is complete, and would report it as interrupted.
+    // SQLite calls the handler once more after the statement completes; do not interrupt then.
     this.#steps += this.#stride;
     return false;
   };
-  /** Null while nothing of a client runs. */
+  /** Null while no client statement is running. */
   #limits: Limits | null = null;
   #isRead = false;
-  /** Null while one is prepared. */
+  /** The running statement; null while it is being prepared. */
   #statement: Statement | null = null;
   #steps = 0;
-  /** How many it takes between two questions. */
+  /** Steps between two calls of the progress handler. */
   #stride = STEPS;
-  /** When SQLite first asked during this statement: only long ones pay for the clock. */
+  /** Time of this statement's first limit check, so that short statements never read the clock. */
   #startedAt: number | null = null;
-  /** The same for the request. */
+  /** Time of the request's first limit check. */
   #begunAt: number | null = null;
   #reason: string | OverBudget | null = null;
 
@@ -61,7 +63,7 @@ export class Watch {
     return this.#reason;
   }
 
-  /** A request begins, with a budget or without. */
+  /** Starts a new request, with or without a budget. */
   reset(budget: Budget | null): void {
     this.#steps = 0;
     this.#begunAt = null;
@@ -73,18 +75,18 @@ export class Watch {
     this.#connection.setLimit(LIMIT_INSTRUCTIONS, instructionsMax);
   }
 
-  /** @throws {OverBudget} when the statements before have used all there is */
+  /** Charges the fixed cost of a statement. @throws {OverBudget} if the budget is used up */
   countStatement(budget: Budget): void {
     this.#steps += STATEMENT_STEPS;
     if (this.#steps > budget.steps) throw new OverBudget();
   }
 
-  /** The statement to be executed has not begun, or is complete and maybe committed. */
+  /** Whether the current statement has not started yet, or has already finished. */
   get isIdle(): boolean {
     return this.#statement?.isRunning === false;
   }
 
-  /** `statement` begins; null: it is only prepared. */
+  /** Starts watching `statement`. Pass null to watch the preparation of a statement. */
   enter(limits: Limits, isRead: boolean, statement: Statement | null): void {
     this.#limits = limits;
     this.#statement = statement;
@@ -99,21 +101,21 @@ export class Watch {
     this.#connection.setProgress(1, this.#ask);
   }
 
-  /** Leaves the statement to whoever has no budget; false: that is here. */
+  /** Marks the statement as over budget, to run on a worker. Returns false without a budget. */
   giveUp(): boolean {
     if (this.#limits === null || this.#limits.budget === null) return false;
     this.#reason ??= new OverBudget();
     return true;
   }
 
-  /** The statement has ended. */
+  /** Stops watching the current statement. */
   leave(): void {
     this.#limits = null;
     this.#statement = null;
     if (this.#reason !== null) this.#connection.setProgress(this.#stride, this.#ask);
   }
 
-  /** Counts `steps`; whether the statement has to end. */
+  /** Counts `steps`, and returns whether the statement must stop. */
   isOver(steps: number): boolean {
     if (this.#limits === null) return false;
     this.#steps += steps;

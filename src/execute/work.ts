@@ -6,32 +6,32 @@ import type { Unsuccessful } from './outcomes.ts';
 export interface Work extends Asked {
   /** `read` refuses everything that changes the database. */
   readonly mode: 'write' | 'read';
-  /** It may leave a transaction open for the next request; missing: that is an error. */
+  /** Whether the request may leave a transaction open. By default that is an error. */
   readonly mayStayOpen?: boolean;
 }
 
-/** What a request may use. A statement beyond it is an error, and nothing of it has happened. */
+/** Resource limits of a request. A statement that exceeds one fails and is rolled back. */
 export interface Limits {
-  /** Time for one statement, milliseconds. */
+  /** Time limit of one statement. */
   readonly statementMs: number;
-  /** Bytes of all results together. */
+  /** Maximum size of all results together. */
   readonly resultBytesMax: number;
-  /** Rows of one result. */
+  /** Maximum number of rows in one result. */
   readonly rowsMax: number;
-  /** Asked every few microseconds: why the statement must end, in words for the client, or null. */
+  /** Polled during execution. Returns an error message to stop the statement, or null. */
   readonly stop: () => string | null;
-  /** Null: only the limits above count. */
+  /** Additional limits for the main thread; null if only the limits above apply. */
   readonly budget: Budget | null;
-  /** Gets rows before the result is complete, so that it may have any length; null: all at once. */
+  /** Receives rows as a stream, so the result may have any size. Null buffers the whole result. */
   readonly send: SendPiece | null;
 }
 
 /**
- * What a request may use of a thread that others wait for. Beyond it the request is not refused but
- * `Unfinished`.
+ * Limits for a request on the main thread. A request that exceeds them does not fail, but is
+ * returned as `Unfinished`.
  */
 export interface Budget {
-  /** Steps of SQLite's machine, counted in thousands; a statement costs 50 by itself. */
+  /** Steps of SQLite's virtual machine; each statement costs an extra 50. */
   readonly steps: number;
   /** Time for the whole request. */
   readonly ms: number;
@@ -43,8 +43,8 @@ export interface Budget {
 }
 
 /**
- * Results of 64 MiB are sent as one piece, and more rows than this are of no use in one answer:
- * what is larger is to be asked for in parts. Nobody waits longer than half a minute.
+ * A result is sent in one piece, so it is limited to 64 MiB and ten million rows; clients must
+ * request more in parts. A statement may run for 30 seconds.
  */
 export const DEFAULT_LIMITS: Limits = {
   statementMs: 30_000,
@@ -55,7 +55,7 @@ export const DEFAULT_LIMITS: Limits = {
   send: null,
 };
 
-/** PRAGMAs that belong to the database: its owner keeps them, and tells every connection. */
+/** Database-wide PRAGMAs. The state machine stores them and applies them to every connection. */
 export interface Settings {
   readonly foreignKeys: boolean;
   readonly recursiveTriggers: boolean;
@@ -64,46 +64,46 @@ export interface Settings {
 /** The request is complete, with or without errors in it. */
 export interface Done {
   readonly kind: 'done';
-  /** As `RowsWriter.finish` gives them. */
+  /** The encoded results, from `RowsWriter.finish`. */
   readonly results: Uint8Array;
-  /** What the request changed them to; null when it did not. */
+  /** The new database settings, or null if the request has not changed them. */
   readonly settings: Settings | null;
-  /** It left a transaction open, which the next request of this `Runner` goes on with. */
+  /** Whether the request left a transaction open, which this `Runner`'s next request continues. */
   readonly isOpen: boolean;
 }
 
 /** The beginning of a statement in a request. */
 export interface Place {
-  /** The element of `Work.statements`, whose text may hold several statements. */
+  /** Index of the element of `Work.statements`, whose text may hold several statements. */
   readonly text: number;
-  /** The character in that text. */
+  /** The character offset in that text. */
   readonly from: number;
-  /** Positional values that the statements before it in the text have used. */
+  /** Number of positional values that earlier statements of the text have consumed. */
   readonly used: number;
 }
 
-/** What `last_insert_rowid()` and `changes()` give on a connection. */
+/** The values of `last_insert_rowid()` and `changes()` on a connection. */
 export interface Numbers {
   readonly lastInsertRowid: bigint;
   readonly changes: number;
 }
 
-/** Of what changed nothing. */
+/** The counters of a statement that changed nothing. */
 export const NO_CHANGES: Numbers = { lastInsertRowid: 0n, changes: 0 };
 
 /**
- * The budget was not enough, or a transaction stays open that began after other changes. What comes
- * before `place` is committed, and nothing of what follows
- * has happened: another `Runner` can go on from there, on any thread, with the same results.
+ * A request that exceeded its budget, or would leave open a transaction that it started after other
+ * statements. Everything before `place` is committed, and nothing after it has taken effect.
+ * Another `Runner` can resume there, on any thread, with the same results.
  */
 export interface Unfinished {
   readonly kind: 'unfinished';
   readonly place: Place;
-  /** Of the texts before; it shares memory with nothing. */
+  /** Results of the earlier SQL texts, in an unshared buffer. */
   readonly results: Uint8Array;
   readonly numbers: Numbers;
-  /** Of the texts before, for conditions. */
+  /** Earlier SQL texts that failed or were skipped, for evaluating conditions. */
   readonly unsuccessful: Unsuccessful;
-  /** What the request changed them to so far; null when it did not. */
+  /** The new database settings, or null if the request has not changed them. */
   readonly settings: Settings | null;
 }
