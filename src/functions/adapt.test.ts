@@ -6,7 +6,7 @@ import { adapt } from './adapt.ts';
 
 const LARGE = 2n ** 60n;
 
-test('a scalar function gets and gives the values that applications use', () => {
+test('a scalar function receives and returns ordinary JavaScript values', () => {
   const seen: unknown[] = [];
   const call = (value: Value): Value => {
     seen.push(value);
@@ -80,14 +80,14 @@ test('whatever a function throws is an error of the statement', () => {
   assert.throws(() => adapt('f', { call: recursive }).call([]), { message: /call stack size/ });
 });
 
-test('a result that SQL does not have is an error with the name of the function', () => {
+test('an unsupported result type is an error that names the function', () => {
   const giving = (result: unknown): (() => void) => {
     return () => void adapt('f', { call: () => result as Value }).call([]);
   };
   assert.throws(giving(new Date(0)), { message: /^f\(\): Cannot store \[object Date\]: / });
   assert.throws(giving(2n ** 64n), { message: /^f\(\): .* integers have 64 bits$/ });
-  const promise = /^f\(\) gives a promise, but SQL functions are synchronous$/;
-  // The second one would end the process if nobody took its error.
+  const promise = /^f\(\) returned a promise, but SQL functions are synchronous$/;
+  // The second promise would end the process if its rejection were unhandled.
   assert.throws(giving(Promise.resolve(1)), { message: promise });
   assert.throws(giving(Promise.reject(new Error('unhandled'))), { message: promise });
   const { step } = adapt('f', { step: () => Promise.resolve(1) }).begin();

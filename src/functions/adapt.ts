@@ -7,7 +7,7 @@ import { RESULT, SqliteError } from '../engine/errors.ts';
 import type { Aggregation, SqlFunction } from '../engine/sql-functions.ts';
 import type { AggregateFunction, FunctionOptions, ScalarFunction } from './exported.ts';
 
-/** A function that a module exports, as SQLite takes it. Whatever it throws is an `SqliteError`. */
+/** Wraps an exported user function for SQLite. Its exceptions become `SqliteError`s. */
 export function adapt(name: string, given: ScalarFunction | AggregateFunction): SqlFunction {
   return 'call' in given ? scalar(name, given) : aggregate(name, given);
 }
@@ -41,7 +41,7 @@ function begin(name: string, given: AggregateFunction): Aggregation {
   let state = run(name, () => (typeof start === 'function' ? (start as () => unknown)() : start));
   const change = (how: 'step' | 'inverse', values: readonly Value[]): void => {
     const next = run(name, () => given[how]?.(state, ...values.map(take)));
-    // One that gives nothing has changed the state itself.
+    // A function that returns undefined has changed the state in place.
     if (next !== undefined) state = next;
   };
   return {
@@ -64,7 +64,7 @@ function declare(
   return { name, arity, isDeterministic: deterministic, isDirectOnly: directOnly };
 }
 
-/** How a function gets its arguments. */
+/** Returns the argument conversion for the option `integers`. */
 function taker({ integers = 'number' }: FunctionOptions): (value: Value) => Value {
   if (integers === 'bigint') return (value) => value;
   return (value) => {
@@ -73,18 +73,18 @@ function taker({ integers = 'number' }: FunctionOptions): (value: Value) => Valu
   };
 }
 
-/** Does something of the user's. @throws {SqliteError} whatever happens in it */
+/** Runs user code. @throws {SqliteError} for any exception that the code throws */
 function run<T>(name: string, act: () => T): T {
   try {
     const result = act();
     if (result instanceof Promise) {
-      // Nobody waits for it, and an error in it would end the thread.
+      // The promise is never awaited, and an unhandled rejection would end the thread.
       result.catch(() => {});
-      throw new TypeError(`${name}() gives a promise, but SQL functions are synchronous`);
+      throw new TypeError(`${name}() returned a promise, but SQL functions are synchronous`);
     }
     return result;
   } catch (error) {
-    // It can be anything, and an empty message would look like none.
+    // User code can throw any value. An empty message is replaced, as it would look like no error.
     const message = format('%s', error instanceof Error ? error.message : error);
     throw new SqliteError(RESULT.error, message === '' ? `${name}() failed` : message);
   }
@@ -99,5 +99,5 @@ function store(name: string, result: unknown): Value {
 }
 
 function otherKind(): never {
-  throw new SqliteError(RESULT.misuse, 'the function is of another kind');
+  throw new SqliteError(RESULT.misuse, 'scalar function called as aggregate, or vice versa');
 }

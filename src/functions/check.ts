@@ -17,9 +17,9 @@ const AGGREGATE = {
 };
 
 /**
- * What a module exports, if all of it makes functions for SQL.
+ * Checks that every export of a module is a valid SQL function, and returns them by name.
  *
- * @throws {QuorliteError} `configuration`, with the name of the export that does not
+ * @throws {QuorliteError} `configuration`, with the name of the invalid export
  */
 export function checkExports(
   exported: Readonly<Record<string, unknown>>,

@@ -21,7 +21,7 @@ function moduleOf(text: string): string {
   return pathToFileURL(file).href;
 }
 
-test('declareFunctions() says what a module exports, and does not load it here', async () => {
+test('declareFunctions() lists exports without loading the module on this thread', async () => {
   const url = moduleOf(`
     globalThis.loaded = true;
     export function twice(text) { return text + text; }
@@ -43,8 +43,8 @@ test('declareFunctions() says which file cannot be used, and why', async () => {
     ['export function a() { return 1 +; }', /: Unexpected token ';'; to see where, run: node \S+$/],
     ["import './missing.mjs'", /: Cannot find module .*missing\.mjs/],
     ["throw new Error('no licence')", /: no licence$/],
-    ['process.exit(0)', /: its thread ended while it was loaded$/],
-    ['await new Promise(() => {})', /: its thread ended while it was loaded$/],
+    ['process.exit(0)', /: its thread exited during loading$/],
+    ['await new Promise(() => {})', /: its thread exited during loading$/],
   ];
   for (const [text, reason] of refused) {
     const url = moduleOf(text);

@@ -13,23 +13,23 @@ export interface FunctionsFile {
   readonly declarations: readonly FunctionDeclaration[];
 }
 
-/** What the thread gets. */
+/** The startup data of the thread that loads the module. */
 export interface DeclaringData {
   readonly url: string;
   readonly module: WebAssembly.Module;
 }
 
-/** What it answers: the functions, or why there are none. */
+/** The thread's response: the function declarations, or an error message. */
 export type Declared = readonly FunctionDeclaration[] | string;
 
-/** A module may do a lot when it is loaded, but each thread waits for that. */
+/** Time limit for loading the module, which delays the start of every worker thread. */
 const LOAD_MS = 10_000;
 
 const DECLARING = new URL(sourceOrBuilt('./declaring.ts', import.meta.url), import.meta.url);
 
 /**
- * Finds out what the module at `url` exports. It is loaded by a thread, because nothing of the
- * user's may hold up this one.
+ * Lists the functions that the module at `url` exports. A worker loads the module, because user
+ * code must not block the main thread.
  *
  * @throws {QuorliteError} `configuration`, with the file and what is wrong with it
  */
@@ -41,7 +41,7 @@ export async function declareFunctions(url: string): Promise<FunctionsFile> {
     ended.abort(`it did not load within ${LOAD_MS / 1000} s`);
   }, LOAD_MS);
   worker.once('exit', () => {
-    ended.abort('its thread ended while it was loaded');
+    ended.abort('its thread exited during loading');
   });
   try {
     const [declared] = (await once(worker, 'message', ended)) as [Declared];

@@ -1,4 +1,4 @@
-/** A thread that loads a module with functions, and says what they are; see `declare.ts`. */
+/** A thread that loads a module of SQL functions and reports their declarations to `declare.ts`. */
 
 import { parentPort, workerData } from 'node:worker_threads';
 
@@ -26,8 +26,8 @@ async function declare(): Promise<Declared> {
 }
 
 /**
- * SQLite would take another function in place of its own. But databases have indexes that were made
- * with that, and statements of ours use it.
+ * Rejects names of built-in functions. SQLite would allow overriding them, but existing indexes and
+ * our internal statements depend on their behaviour.
  */
 function refuseKnown(functions: readonly SqlFunction[]): void {
   const options = {

@@ -1,8 +1,8 @@
-/** What a module exports to make functions for SQL. */
+/** Types of the exports that define SQL functions. */
 
 import type { Value } from '../command/command.ts';
 
-/** What every kind of function can say about itself. */
+/** Options common to all kinds of functions. */
 export interface FunctionOptions {
   /**
    * Equal arguments always give equal results. Only such a function can be in an index or a
@@ -17,22 +17,22 @@ export interface FunctionOptions {
   readonly integers?: 'number' | 'bigint';
 }
 
-/** What a function may give; `undefined` is NULL. */
+/** The return value of a function; `undefined` becomes NULL. */
 export type FunctionResult = Value | boolean | undefined;
 
-/** Gives a value for each call. A plain function is one without options. */
+/** Returns one value per call. Exporting a plain function is the same, with default options. */
 export interface ScalarFunction extends FunctionOptions {
   call(...values: Value[]): FunctionResult;
 }
 
-/** Gives a value for many rows. */
+/** Computes one value from a group of rows. */
 export interface AggregateFunction<State = unknown> extends FunctionOptions {
-  /** What a group of rows begins with, or what makes that. Default null. */
+  /** The initial state of each group, or a function that creates it. Default null. */
   readonly start?: State | (() => State);
-  /** Takes the values of one more row; gives the next state, or changes the one it got. */
+  /** Adds one row. Returns the next state, or changes `state` in place. */
   step(state: State, ...values: Value[]): State | void;
-  /** Takes the values of the first row out again. With it, the function can be used with OVER. */
+  /** Removes the oldest row from the window. Required for use with OVER. */
   inverse?(state: State, ...values: Value[]): State | void;
-  /** Default: the state is the result. */
+  /** Computes the result from the state. Default: the state itself. */
   result?(state: State): FunctionResult;
 }

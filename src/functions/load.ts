@@ -6,7 +6,7 @@ import { adapt } from './adapt.ts';
 import { checkExports } from './check.ts';
 
 /**
- * Imports the module at `url` and gives the functions that it exports. `check` may refuse them.
+ * Imports the module at `url` and returns the functions that it exports. `check` may refuse them.
  *
  * @throws {QuorliteError} `configuration`, with the file and the export that is wrong
  */
@@ -24,10 +24,10 @@ export async function loadFunctions(
   }
 }
 
-/** Says that no functions came of the module at `url`, and why. */
+/** Builds the error for a function module that could not be loaded. */
 export function notLoaded(url: string, cause: unknown): QuorliteError {
   const file = url.startsWith('file:') ? fileURLToPath(url) : url;
-  // The message of V8 does not say where.
+  // V8's message does not include the location of a syntax error.
   const remedy = cause instanceof SyntaxError ? `; to see where, run: node ${file}` : '';
   const message = `Cannot load functions from ${file}: ${messageOf(cause)}${remedy}`;
   return new QuorliteError('configuration', message, { cause });
