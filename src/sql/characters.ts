@@ -9,10 +9,10 @@ const DIGIT = 2;
 const HEX_DIGIT = 4;
 const IDENTIFIER = 8;
 
-/** White space to SQLite where a token may begin, a letter inside a word. */
+/** SQLite treats this as white space between tokens, and as a letter inside a word. */
 export const BYTE_ORDER_MARK = 0xfeff;
 
-/** Cannot begin white space but continues it, in every SQLite so far. */
+/** In SQLite, this can continue a run of white space but cannot start one. */
 export const VERTICAL_TAB = 0x0b;
 
 const CLASSES = classes();
@@ -54,13 +54,13 @@ export function isIdentifier(code: number): boolean {
   return code >= 128 || ((CLASSES[code] ?? 0) & IDENTIFIER) !== 0;
 }
 
-/** The end of the identifier characters that begin at `at`. NaN, past the end, is none of them. */
+/** Returns the end of the run of identifier characters that starts at `at`. */
 export function endOfIdentifier(text: string, at: number): number {
   while (at < text.length && isIdentifier(text.charCodeAt(at))) at++;
   return at;
 }
 
-/** The end of the white space that begins at `at`, where white space is known to go on. */
+/** Returns the end of a run of white space that starts at or before `at`. */
 export function endOfSpace(text: string, at: number): number {
   for (; at < text.length; at++) {
     const code = text.charCodeAt(at);

@@ -5,19 +5,19 @@ import { below, Sfc32 } from '../base/prng.ts';
 import { namesIn } from './names.ts';
 import { StatementSplitter } from './splitter.ts';
 
-test('namesIn() gives words and what is in quotes, without comments and parameters', () => {
+test('namesIn() yields words and quoted text, and skips comments and parameters', () => {
   const begin = `\uFEFFWITH "a b"(é$1) AS ('it''s') /* x */ `;
   const sql = `${begin}[c] -- y\n \`d\`, 1.5, ?1as, $n::m(z'), :p`;
   const names = [...namesIn(sql)].map(({ text, quote }) => quote + text);
   assert.deepEqual(names, ['WITH', '"a b', 'é$1', 'AS', "'it", "'s", '[c', '`d', '1', '5', 'as']);
 });
 
-/** What can hide a word from SQLite, or seem to. */
+/** Fragments that can hide a word from SQLite's tokenizer, or appear to. */
 const HAZARDS = `' '' " \` [ ] -- \n /* */ / * - $ $a( @b::c( :: : # ? ?1 ) ( , x' a1 é`
   .split(' ')
   .concat(' ', '\uFEFF', '\v', '\u00A0');
 
-test('namesIn() sees a word where the splitter sees a semicolon', () => {
+test('namesIn() and the splitter agree on which text is quoted or in a comment', () => {
   const random = new Sfc32(1, 0);
   const seen = { visible: 0, hidden: 0 };
   for (let round = 0; round < 20_000; round++) {

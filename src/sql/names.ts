@@ -7,18 +7,18 @@ import {
   VERTICAL_TAB,
 } from './characters.ts';
 
-/** It begins a parameter, and may be in a word. */
+/** `$` starts a parameter, and may also occur inside an identifier. */
 const DOLLAR = 0x24;
 
-/** A token that can be a keyword or a name, and the quotes around it; empty: none. */
+/** A token that can be a keyword or a name. `quote` is its opening quote, or empty. */
 export interface Name {
   readonly text: string;
   readonly quote: string;
 }
 
 /**
- * What SQLite can take for a keyword or a name in `sql`, in order: words, and what is in quotes of
- * any kind. Comments and parameters are none.
+ * Yields the tokens of `sql` that SQLite could treat as a keyword or name: words, and quoted text
+ * of any kind. Skips comments and parameters.
  */
 export function* namesIn(sql: string): Generator<Name> {
   for (let at = 0; at < sql.length;) {
@@ -39,7 +39,7 @@ export interface Token {
   readonly end: number;
 }
 
-/** The tokens of `sql`, without spaces and comments. Each sign of an operator is one token. */
+/** The tokens of `sql`, without spaces and comments. Each character of an operator is one token. */
 export function tokensIn(sql: string): readonly Token[] {
   const tokens: Token[] = [];
   for (let start = 0; start < sql.length;) {
@@ -82,7 +82,7 @@ function endOfToken(sql: string, at: number, code: number): number {
   }
 }
 
-/** Behind the next `mark`; the end of the text when there is none. */
+/** Returns the offset after the next `mark`, or the end of the text if there is none. */
 function after(sql: string, mark: string, from: number): number {
   const found = sql.indexOf(mark, from);
   return found < 0 ? sql.length : found + mark.length;
@@ -94,7 +94,7 @@ function endOfDigits(sql: string, from: number): number {
   return at;
 }
 
-/** As in `$name::part(suffix)`. */
+/** Returns the end of a parameter, whose longest form is `$name::part(suffix)`. */
 function endOfParameter(sql: string, from: number): number {
   let at = from;
   let isNamed = false;

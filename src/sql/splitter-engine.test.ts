@@ -56,7 +56,7 @@ function pick(random: Random, from: readonly string[]): string {
   return from[below(random, from.length)] ?? '';
 }
 
-/** What SQLite takes for statements, up to the first that it refuses. */
+/** Splits a script with SQLite itself, up to the first statement that it rejects. */
 function splitByEngine(database: DatabaseSync, script: string): { texts: string[]; all: boolean } {
   const texts: string[] = [];
   let rest = script;
@@ -82,7 +82,7 @@ function splitStatements(script: string): ScriptStatement[] {
 
 const BLANKS = /^(?:[\s\uFEFF;]|--.*(?:\n|$)|\/\*(?:[^*]|\*(?!\/))*(?:\*\/|$))*/;
 
-/** Fails unless `text` is `source` without blanks and empty statements, which SQLite counts in. */
+/** Asserts that `text` equals `source`, apart from surrounding blanks and empty statements. */
 function requireSame(text: string, source: string, script: string): void {
   const from = BLANKS.exec(source)?.[0].length ?? 0;
   assert.ok(source.startsWith(text, from), JSON.stringify(script));
@@ -112,7 +112,7 @@ test('StatementSplitter agrees with SQLite when scripts are random', () => {
   assert.ok(whole > 10_000, `only ${whole} scripts were legal as a whole`);
 });
 
-/** What a semicolon can hide in. */
+/** Quoted text and comments, in which a semicolon does not end a statement. */
 const QUOTED = /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|--.*\n|\/\*.*?\*\//gs;
 
 test('StatementSplitter agrees with SQLite when tokens are random', () => {
@@ -137,7 +137,7 @@ test('StatementSplitter agrees with SQLite when tokens are random', () => {
   assert.ok(compared > 3_000, `only ${compared} scripts could be compared`);
 });
 
-test('StatementSplitter gives texts without a tail when SQLite prepares them', () => {
+test('StatementSplitter returns texts that SQLite prepares with nothing left over', () => {
   const database = openDatabase();
   const random = new Sfc32(8, 11);
   for (let round = 0; round < 1_000; round++)
@@ -146,13 +146,13 @@ test('StatementSplitter gives texts without a tail when SQLite prepares them', (
       try {
         source = database.prepare(text).sourceSQL;
       } catch {
-        // Not a legal statement: it has no tail to speak of.
+        // The statement is invalid, so there is nothing to compare.
       }
       assert.equal(source, text);
     }
 });
 
-test('StatementSplitter gives positions when statements have blanks around them', () => {
+test('StatementSplitter returns positions when statements have blanks around them', () => {
   const script = ' ; -- one;\n select 1 ;/* x */; values(2) -- end\n';
   assert.deepEqual(splitStatements(script), [
     { text: 'select 1 ;', start: 12, end: 22 },
@@ -162,12 +162,12 @@ test('StatementSplitter gives positions when statements have blanks around them'
     assert.equal(script.slice(start, end), text);
 });
 
-test('StatementSplitter gives nothing when there is no token', () => {
+test('StatementSplitter returns nothing when there is no token', () => {
   for (const script of ['', ' \n', ';', ';; ;', '-- only\n', '/* only */;', '/* open ;', '\uFEFF'])
     assert.deepEqual(splitStatements(script), [], JSON.stringify(script));
 });
 
-test('StatementSplitter gives the rest as one statement when something is not closed', () => {
+test('StatementSplitter returns the rest as one statement when something is not closed', () => {
   for (const rest of [`select 'a; b`, 'select [a;', 'create trigger a after insert on t begin x;'])
     assert.deepEqual(
       splitStatements(`select 1;${rest}`).map(({ text }) => text),
@@ -176,8 +176,8 @@ test('StatementSplitter gives the rest as one statement when something is not cl
   // END closes a trigger only between semicolons.
   const trigger = 'create trigger a after insert on t begin select 1; end x; select 2; end;';
   assert.deepEqual(splitStatements(trigger)[0]?.text, trigger);
-  // An illegal token hides nothing.
+  // An illegal token does not hide the semicolon after it.
   assert.equal(splitStatements('select @(1; select 2)').length, 2);
-  // What SQLite would answer with a syntax error must not get lost.
+  // Invalid SQL must be kept, so that SQLite can report the syntax error.
   assert.deepEqual(splitStatements('select 1; /*')[1]?.text, '/*');
 });

@@ -13,7 +13,7 @@ function splitPieces(pieces: readonly string[]): ScriptStatement[] {
   return last === null ? statements : [...statements, last];
 }
 
-test('push() gives the same statements when a script is cut anywhere', () => {
+test('push() returns the same statements when a script is cut anywhere', () => {
   const words =
     `create trigger temp temporary end explain select CREATE ; ; ; ' '' " [ ] \` -- - / /* */ * ` +
     '\n a::b $a( ) $a :: : @ ( x 1 é';
@@ -33,7 +33,7 @@ test('push() gives the same statements when a script is cut anywhere', () => {
   );
 });
 
-test('push() gives a statement as soon as its semicolon comes when it came in pieces', () => {
+test('push() returns a statement as soon as its semicolon arrives', () => {
   const splitter = new StatementSplitter();
   assert.deepEqual(splitter.push('select 1;sel'), [{ text: 'select 1;', start: 0, end: 9 }]);
   assert.deepEqual(splitter.push("ect '"), []);
@@ -67,7 +67,7 @@ test('pending() says what is missing when the text stops in the middle', () => {
   }
 });
 
-test('reset() forgets the buffered statement when the user gives it up', () => {
+test('reset() discards the buffered statement', () => {
   const splitter = new StatementSplitter();
   splitter.push("select 'a");
   splitter.reset();
@@ -75,7 +75,7 @@ test('reset() forgets the buffered statement when the user gives it up', () => {
   assert.deepEqual(splitter.push('select 1;'), [{ text: 'select 1;', start: 0, end: 9 }]);
 });
 
-test('push() takes time in proportion when a megabyte comes in small pieces', () => {
+test('push() takes linear time when a megabyte arrives in small pieces', () => {
   const splitter = new StatementSplitter();
   const piece = "it''s;  ";
   let count = splitter.push("select '").length;

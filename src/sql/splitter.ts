@@ -1,10 +1,10 @@
 /**
- * Splits a script that arrives in pieces. Every character is looked at once, however small the
- * pieces are: what a token needs to know of the piece before it is a mode, and at most two
- * characters (an operator or comment mark cut in the middle) wait for the next piece.
+ * Splits a script that arrives in pieces into statements. Each character is scanned once, however
+ * small the pieces are. The scanner carries over only its mode and at most two characters (an
+ * incomplete operator or comment mark).
  *
- * The lexical rules are those of SQLite's tokenizer, reduced to what a semicolon can hide in. A
- * doubled quote is two strings side by side here, which ends statements at the same places.
+ * It follows SQLite's tokenizer, but only for tokens that can contain a semicolon. A doubled quote
+ * is treated as two adjacent strings, which results in the same statement boundaries.
  */
 
 import {
@@ -38,10 +38,10 @@ export interface ScriptStatement {
   readonly end: number;
 }
 
-/** What a script so far is waiting for, for a prompt to show. */
+/** The construct that is still unfinished in a script, for display in a prompt. */
 export type Pending = 'statement' | 'trigger' | 'string' | 'name' | 'comment';
 
-/** What the text is in the middle of; `token`: of nothing, `ordinal`: of the digits after `?`. */
+/** The kind of token being scanned. `token`: between tokens; `ordinal`: the digits after `?`. */
 type Mode =
   | 'token'
   | 'space'
@@ -53,7 +53,7 @@ type Mode =
   | 'line-comment'
   | 'block-comment';
 
-/** Answered by a step that cannot go on without the text that follows. */
+/** Returned by a step that needs more input to continue. */
 const NEEDS_MORE = -1;
 
 /** The statements of a whole script; the last one needs no semicolon. */
@@ -64,17 +64,17 @@ export function splitScript(script: string): ScriptStatement[] {
   return rest === null ? complete : [...complete, rest];
 }
 
-/** Takes a script in pieces of any size and gives its statements as they become complete. */
+/** Takes a script in pieces of any size and returns its statements as they become complete. */
 export class StatementSplitter {
   #mode: Mode = 'token';
   #state: StatementState = 'start';
-  /** In `quoted`: the character that ends it. */
+  /** In mode `quoted`: the closing quote character. */
   #close = '';
-  /** In `word`: the word so far, as much of it as can matter. */
+  /** In mode `word`: the start of the word, long enough to recognize a keyword. */
   #word = '';
   /** In `parameter`: whether its name has a character yet. */
   #named = false;
-  /** Characters that mean nothing without those that follow. */
+  /** Trailing characters that cannot be interpreted until the next piece arrives. */
   #carry = '';
   /** Where the piece being scanned begins in the script. */
   #base = 0;
@@ -84,7 +84,7 @@ export class StatementSplitter {
   #end = 0;
   /** The statement's text in earlier pieces. */
   #parts: string[] = [];
-  /** No text follows: whatever is cut in the middle stays so. */
+  /** Set at the end of the script, when incomplete tokens can get no more input. */
   #final = false;
 
   /** Takes the next piece; returns the statements it completes, with positions in the script. */
@@ -103,8 +103,8 @@ export class StatementSplitter {
   }
 
   /**
-   * Ends the script: returns what has no semicolon at its end, be it a whole statement or not; null
-   * when there is nothing but blanks. The splitter is then as at the beginning.
+   * Ends the script and resets the splitter. Returns the remaining text, which has no final
+   * semicolon and may be incomplete, or null if only white space and comments remain.
    */
   finish(): ScriptStatement | null {
     this.#final = true;
@@ -116,7 +116,7 @@ export class StatementSplitter {
     return start < 0 ? null : { text, start, end };
   }
 
-  /** Forgets what is buffered and where the script was: a script begins with the next piece. */
+  /** Discards all buffered text, so that the next piece starts a new script. */
   reset(): void {
     this.#mode = 'token';
     this.#state = 'start';
@@ -127,7 +127,7 @@ export class StatementSplitter {
     this.#final = false;
   }
 
-  /** What the text so far is in the middle of; null between statements. */
+  /** Returns the construct that is still unfinished, or null between statements. */
   pending(): Pending | null {
     if (this.#mode === 'quoted') return this.#close === "'" ? 'string' : 'name';
     if (this.#mode === 'block-comment' || this.#mode === 'line-comment') return 'comment';
@@ -137,7 +137,7 @@ export class StatementSplitter {
     return inTrigger ? 'trigger' : 'statement';
   }
 
-  /** UTF-16 units of the statement that is not complete yet, for a caller to limit. */
+  /** Length of the incomplete statement in UTF-16 units, so that the caller can limit it. */
   get bufferedLength(): number {
     return this.#start < 0 ? 0 : this.#base - this.#start;
   }
@@ -162,7 +162,7 @@ export class StatementSplitter {
     this.#base += at;
   }
 
-  /** Goes on from `at`, by one token or to the end of the piece. */
+  /** Advances from `at`, by one token or to the end of the piece. */
   #step(piece: string, at: number): number {
     switch (this.#mode) {
       case 'token':
@@ -218,7 +218,7 @@ export class StatementSplitter {
     return isSpace(code) ? this.#space(piece, at) : this.#mark('other', at, at + 1);
   }
 
-  /** Notes that a token reaches from `at` to `end` and what it is; returns `end`. */
+  /** Records a token of the kind `signal` from `at` to `end`, and returns `end`. */
   #mark(signal: Signal, at: number, end: number): number {
     if (this.#start < 0) this.#start = this.#base + at;
     this.#end = this.#base + end;
@@ -242,7 +242,7 @@ export class StatementSplitter {
     if (end === piece.length) {
       this.#mode = 'word';
       this.#word = '';
-      // Its signal waits for its end; that there is a token does not.
+      // The word is classified once it is complete, but the statement's start is recorded now.
       if (this.#start < 0) this.#start = this.#base + at;
       return this.#continueWord(piece, at);
     }
@@ -328,7 +328,7 @@ export class StatementSplitter {
   #slash(piece: string, at: number): number {
     if (at + 1 === piece.length && !this.#final) return NEEDS_MORE;
     if (piece.charCodeAt(at + 1) !== 0x2a) return this.#mark('other', at, at + 1);
-    // A comment opened by the last two characters of a text is a division to SQLite.
+    // SQLite treats a comment opener at the very end of the text as a division.
     if (at + 2 === piece.length) return this.#final ? this.#mark('other', at, at + 1) : NEEDS_MORE;
     this.#mode = 'block-comment';
     return at + 2;

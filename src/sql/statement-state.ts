@@ -6,7 +6,7 @@
  * White space and comments never move it, so they are not among its inputs.
  */
 
-/** What the machine tells apart. All other tokens are `other`. */
+/** The tokens that the state machine distinguishes. All other tokens are `other`. */
 export type Signal = 'semicolon' | 'other' | 'explain' | 'create' | 'temp' | 'trigger' | 'end';
 
 /**
@@ -34,7 +34,7 @@ export function nextState(state: StatementState, signal: Signal): StatementState
       return signal === 'semicolon' ? 'start' : 'normal';
     case 'explain':
       if (signal === 'semicolon') return 'start';
-      // QUERY PLAN may stand between EXPLAIN and CREATE.
+      // QUERY PLAN may appear between EXPLAIN and CREATE.
       if (signal === 'other') return 'explain';
       return signal === 'create' ? 'create' : 'normal';
     case 'create':
@@ -51,15 +51,15 @@ export function nextState(state: StatementState, signal: Signal): StatementState
   }
 }
 
-/** Whether the next word can matter, so that most words need not be looked at. */
+/** Whether keywords affect this state. If not, the caller need not classify words. */
 export function heedsWords(state: StatementState): boolean {
   return state !== 'normal' && state !== 'trigger';
 }
 
-/** Longer words are never a signal. */
+/** Length of the longest keyword that is a `Signal`. */
 export const SIGNAL_LENGTH_MAX = 9;
 
-/** The signal of a bare word, in any case. */
+/** Classifies an unquoted word, ignoring case. */
 export function signalOfWord(word: string): Signal {
   if (word.length > SIGNAL_LENGTH_MAX) return 'other';
   switch (word.toLowerCase()) {
