@@ -7,16 +7,16 @@ import type { PageReader } from '../pages/page-reader.ts';
 import type { SendPiece } from '../result/rows-writer.ts';
 import { TemporaryFile } from './temporary-file.ts';
 
-/** Pages that are sent together. */
+/** Number of pages sent in one piece. */
 const PIECE_PAGES = 64;
 
 /** The name of the file that VACUUM writes. */
 export const VACUUMED = 'vacuumed';
 
-/** What VACUUM has written: SQLite closes it before it is read. */
+/** The output file of VACUUM INTO. It stays readable after SQLite has closed it. */
 export class VacuumedFile extends TemporaryFile {
   override close(): void {
-    // `drop` does it.
+    // The file still has to be read; `drop` closes it.
   }
 
   drop(): void {
@@ -24,16 +24,16 @@ export class VacuumedFile extends TemporaryFile {
   }
 }
 
-/** What a backup is made of. */
+/** The inputs of a backup. */
 export interface BackupSource {
-  /** Stands at the state until the end. */
+  /** Stays pinned at the state being backed up until the backup ends. */
   readonly reader: PageReader;
-  /** To the same state, in a file system that has a `VacuumedFile` with the name `VACUUMED`. */
+  /** Opens a connection to the same state. Its file system maps `VACUUMED` to a `VacuumedFile`. */
   readonly connect: () => Connection;
   readonly vacuumed: () => VacuumedFile | null;
 }
 
-/** Gives a backup to `send`, piece by piece. */
+/** Passes a backup to `send`, piece by piece. */
 export function writeBackup(
   { format, tables, vacuum }: BackupContent,
   { reader, connect, vacuumed }: BackupSource,

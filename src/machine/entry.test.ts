@@ -24,13 +24,13 @@ const HEADER: EntryHeader = {
   rows: null,
 };
 
-/** What an entry keeps of a request. */
+/** A sample reply, as stored in an entry. */
 const REPLY: KeptReply = {
   key: { client: 'c', number: 300, received: 2, since: 1, digest: 'd' },
   results: Uint8Array.of(123, 125),
 };
 
-test('decodeEntry() gives back what encodeEntry() was given', () => {
+test('decodeEntry() reverses encodeEntry()', () => {
   fc.assert(
     fc.property(
       fc.record({
@@ -65,7 +65,7 @@ test('packBody() compresses a body over 4096 bytes', () => {
   assert.equal(encodeEntry(HEADER, packBody(new Uint8Array(4096))).length, 30 + 4096);
 });
 
-test('an entry looks in the log as it always did', () => {
+test('encodeEntry() matches the golden bytes', () => {
   const bytes = encodeEntry(HEADER, packBody(Uint8Array.of(7, 8, 9)));
   assert.equal(
     Buffer.from(bytes).toString('hex'),
@@ -73,7 +73,7 @@ test('an entry looks in the log as it always did', () => {
   );
 });
 
-test('decodeEntry() never throws, and says which entries are newer', () => {
+test('decodeEntry() never throws, and detects entries of a newer format', () => {
   const bytes = encodeEntry(HEADER, packBody(new Uint8Array(5000)));
   for (let at = 0; at < bytes.length; at++) {
     const changed = Uint8Array.from(bytes);
@@ -89,7 +89,7 @@ test('decodeEntry() never throws, and says which entries are newer', () => {
   [0, 1, 2, 3].forEach(newer);
 });
 
-test('digestOf() depends on the digest before', () => {
+test('digestOf() depends on the previous digest', () => {
   const one = digestOf(encodeEntry({ ...HEADER, base: FIRST_DIGEST }, packBody(Uint8Array.of(1))));
   const other = digestOf(encodeEntry(HEADER, packBody(Uint8Array.of(1))));
   assert.notDeepEqual(one, other);

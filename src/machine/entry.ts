@@ -7,16 +7,16 @@
  *     u8     cipher                0 none; others are not defined yet
  *     u53    clock                 milliseconds since 1970 on the leader, in eight bytes
  *     u8     settings              after the entry: 1 foreign_keys, 2 recursive_triggers, 4 closed
- *     16 B   state                 digest of the entry before: what this one stands on
- *     varint header bytes          what follows, and fields of newer nodes, which are skipped
+ *     16 B   state                 digest of the previous entry
+ *     varint header bytes          length of the fields below; unknown later fields are skipped
  *       replies                    of requests with a key (kept-replies.ts); in format 2 only
- *       varint group               that has closed the database, if the settings have a 4
- *       u8     compression         of the rows that it changes; missing: nobody kept them
+ *       varint group               that has closed the database, if settings bit 4 is set
+ *       u8     compression         of the rows that it changes; absent if they were not recorded
  *       varint rows                bytes of changes/layout.ts, compressed as said
  *     body                         changed byte ranges (pages/ranges.ts), compressed as said
  *
  * The digest of an entry is the first half of the SHA-256 of its bytes, 32 hexadecimal digits. As
- * each entry holds the digest before, equal digests mean equal sequences.
+ * each entry holds the previous digest, equal digests mean equal sequences.
  */
 
 import { hash } from 'node:crypto';
@@ -31,29 +31,29 @@ import { closedBy, settingsByte, withCloser } from './settings.ts';
 /** The newest format of entries that this build understands, and the one it writes. */
 export const ENTRY_FORMAT = 2;
 
-/** Written where nothing needs a newer one. */
+/** The format written when an entry needs no feature of a newer format. */
 const ENTRY_FORMAT_LEAST = 1;
 
-/** What comes before the fields of the header. */
+/** Offset of the variable header fields, which follow the fixed-size part. */
 const HEADER_AT = 29;
 const DIGEST_BYTES = 16;
 
 /** A header without fields. */
 const NO_FIELDS = Uint8Array.of(0);
 
-/** Of an entry that holds no request with a key. */
+/** The replies of an entry that contains no request with an idempotency key. */
 export const NO_REPLIES: readonly KeptReply[] = [];
 
-/** Of an entry that changes nothing. */
+/** The body of an entry that changes nothing. */
 export const NO_BODY: PackedBody = { compression: 0, bytes: NO_BYTES };
 
-/** The state before the first entry. */
+/** The digest of the state before the first entry. */
 export const FIRST_DIGEST: string = '0'.repeat(2 * DIGEST_BYTES);
 
-/** To compress less, and to undo that on every node, takes longer than to send and write it. */
+/** Smaller bodies are not compressed: it would cost more time than it saves in I/O. */
 const COMPRESS_FROM_BYTES = 4096;
 
-/** More than a body can be: one that claims it is malformed, and no node could send it. */
+/** Maximum size of a body. No node can send a larger one, so it counts as malformed. */
 const BODY_BYTES_MAX = 67_108_864;
 
 const FLAG = { begins: 1, ends: 2, holds: 4 } as const;
@@ -62,9 +62,9 @@ const COMPRESSION = { none: 0, zstd: 1 } as const;
 /** Level 1: the log is written once and read rarely. */
 const ZSTD = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
 
-/** What an entry says besides its changes. */
+/** The metadata of an entry: everything except its page changes. */
 export interface EntryHeader {
-  /** First and last entry of a transaction; both for nearly all. */
+  /** Whether the entry is the first (`begins`) or last (`ends`) of a transaction; usually both. */
   readonly begins: boolean;
   readonly ends: boolean;
   /** Every node keeps the state after this entry for a while. */
@@ -72,26 +72,26 @@ export interface EntryHeader {
   readonly clockMs: number;
   /** PRAGMAs that belong to the database, from `packSettings`. */
   readonly settings: number;
-  /** Digest of the state it stands on. */
+  /** Digest of the state that this entry must be applied to. */
   readonly base: string;
-  /** Of requests that are in effect with this entry. */
+  /** Replies to the requests that take effect with this entry. */
   readonly replies: readonly KeptReply[];
-  /** The rows that it changes; null: nobody kept them. */
+  /** The rows that the entry changes, or null if they were not recorded. */
   readonly rows: PackedBody | null;
 }
 
-/** The changes of an entry as it holds them. */
+/** The changes of an entry in their stored, possibly compressed form. */
 export interface PackedBody {
   readonly compression: number;
   readonly bytes: Uint8Array;
 }
 
-/** An entry, taken apart. */
+/** A decoded entry: its header and its uncompressed body. */
 export interface DecodedEntry extends EntryHeader {
   readonly body: Uint8Array;
 }
 
-/** Compresses a body where that is worth while. */
+/** Compresses a body if it is large enough and compression makes it smaller. */
 export function packBody(body: Uint8Array): PackedBody {
   assert(body.length <= BODY_BYTES_MAX, () => `An entry cannot have ${body.length} bytes`);
   if (body.length > COMPRESS_FROM_BYTES) {
@@ -101,19 +101,19 @@ export function packBody(body: Uint8Array): PackedBody {
   return { compression: COMPRESSION.none, bytes: body };
 }
 
-/** The changes in a body that `packBody` made; null when it is malformed, 'newer' as below. */
+/** Reverses `packBody`. Returns null if malformed, and 'newer' if the compression is unknown. */
 export function unpackBody({ compression, bytes }: PackedBody): Uint8Array | 'newer' | null {
   if (compression === COMPRESSION.none) return bytes;
   if (compression !== COMPRESSION.zstd) return 'newer';
   try {
     return zstdDecompressSync(bytes, { maxOutputLength: BODY_BYTES_MAX });
   } catch {
-    // Not what zstd writes: the entry is malformed.
+    // Invalid zstd data: the entry is malformed.
     return null;
   }
 }
 
-/** The bytes of an entry; small ones share memory. */
+/** Encodes an entry. Small entries are allocated from Node's shared buffer pool. */
 export function encodeEntry(header: EntryHeader, { compression, bytes }: PackedBody): Uint8Array {
   const { begins, ends, holds, clockMs, settings, base, replies, rows } = header;
   const closer = closedBy(settings);
@@ -142,8 +142,8 @@ function fieldsOf({ replies, rows }: EntryHeader, closer: GroupId): Uint8Array {
 }
 
 /**
- * What `encodeEntry` wrote; null when `data` is something else; 'newer' when only a newer build
- * knows what it means.
+ * Decodes the output of `encodeEntry`. Returns null if `data` is malformed, and 'newer' if it needs
+ * a newer version of quorlite.
  */
 export function decodeEntry(data: Uint8Array): DecodedEntry | 'newer' | null {
   const reader = new ByteReader(data);

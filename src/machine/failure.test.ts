@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { DIRECTORY, temporaryDirectory } from '../pages/state.suite.ts';
 import { clock, LONG, madeGroup, type TestGroup, TestNode, workOf } from './group.suite.ts';
 
-/** A group whose leader has all pages on its disk, where these are damaged. */
+/** Creates a group whose leader has checkpointed, then damages the given `pages` on its disk. */
 function damagedGroup(...pages: readonly number[]): TestGroup {
   const group = madeGroup();
   group.write(['CREATE TABLE u (a)', LONG, LONG]);
@@ -22,7 +22,7 @@ test('query() fails when it needs a damaged page, and tells the replica', () => 
   assert.equal(leader.value('SELECT count(*) FROM u'), 0);
 });
 
-test('a write that needs a damaged page is an error, and what came before stays', () => {
+test('a write that needs a damaged page fails, and earlier statements stay', () => {
   const group = damagedGroup(2);
   const said = ['INSERT INTO u VALUES (1)', 'DELETE FROM t', 'INSERT INTO u VALUES (2)'];
   const [first, ...others] = group.write(said) as { readonly error?: string }[];
@@ -36,7 +36,7 @@ test('a write that needs a damaged page is an error, and what came before stays'
   assert.equal(group.node(1).value('SELECT count(*) FROM u'), 1);
 });
 
-test('a damaged page that SQLite uses again without reading it is mended by that', () => {
+test('a damaged page is repaired when SQLite overwrites it without reading it', () => {
   const group = madeGroup();
   group.write([LONG]);
   group.write(['DELETE FROM t']);
@@ -50,7 +50,7 @@ test('a damaged page that SQLite uses again without reading it is mended by that
   group.compare();
 });
 
-test('apply() is false when it needs a damaged page, and a copy mends that', () => {
+test('apply() returns false on a damaged page, and restoring a snapshot repairs it', () => {
   const group = damagedGroup(2, 3, 4, 5, 6, 7, 8);
   const [damaged, other] = group.nodes as [TestNode, TestNode];
   group.elect(other);
@@ -59,14 +59,14 @@ test('apply() is false when it needs a damaged page, and a copy mends that', () 
   group.catchUp(other, group.log.length);
   assert.equal(damaged.machine.apply(group.log.slice(length), group.log.length), false);
   assert.equal(damaged.damages, 1);
-  // It is not what the last checkpoint was, nor what the entry makes.
+  // The state is half applied, so it must not be checkpointed or copied.
   assert.deepEqual([damaged.persist(), damaged.snapshot('/data/no').ok], [length - 1, false]);
   damaged.disk.replace('/data/copy', other.copy());
   assert.equal(damaged.restore('/data/copy'), group.log.length);
   group.compare();
 });
 
-test('snapshot() and persist() tell of a damaged page that they come upon', () => {
+test('snapshot() and persist() report damaged pages', () => {
   const { leader } = damagedGroup(5);
   assert.equal(leader.snapshot('/data/copy').ok, false);
   assert.equal(leader.damages, 1);
@@ -82,7 +82,7 @@ test('snapshot() is refused while the state is being replaced', () => {
   assert.equal(group.leader.snapshot('/data/other').ok, true);
 });
 
-test('a disk that fails under a write ends the node, and nothing of the write is left', () => {
+test('a disk failure during a write stops the node and discards the write', () => {
   const spillPath = `${temporaryDirectory()}/missing/versions.tmp`;
   const node = new TestNode({ spillPath, memoryBytes: 2 ** 20 });
   const execute = (sql: string): void => {
@@ -93,11 +93,11 @@ test('a disk that fails under a write ends the node, and nothing of the write is
   node.machine.seal();
   assert.match(
     node.fatal.join('; '),
-    /^QuorliteError: Cannot create the temporary file.*; .*what was changed is incomplete$/,
+    /^QuorliteError: Cannot create the temporary file.*; .*the draft is incomplete$/,
   );
 });
 
-test('close() saves the state, and answers what is under way', async () => {
+test('close() saves the state, and completes pending calls', async () => {
   const group = madeGroup();
   group.write([LONG]);
   group.commit();

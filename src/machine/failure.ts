@@ -2,8 +2,8 @@ import { QuorliteError } from '../base/errors.ts';
 import { DamagedPage } from '../pages/base-file.ts';
 
 /**
- * What went wrong when SQLite, or a file of ours below it, could not go on: `corrupt` when the
- * database is damaged. SQLite's own words say less than what a file has thrown.
+ * Converts a failure of SQLite or of a virtual file to a `QuorliteError`; the code is `corrupt` if
+ * the database is damaged. Prefers the file's error, which is more specific than SQLite's.
  */
 export function failureOf(error: unknown): QuorliteError {
   if (error instanceof DamagedPage) {

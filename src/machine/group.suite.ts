@@ -1,4 +1,4 @@
-/** What the tests of the machine share: machines that are fed with one log, as replicas do it. */
+/** Test helpers: state machines that apply one shared log, as they do behind replicas. */
 import assert from 'node:assert/strict';
 
 import { must } from '../base/assert.ts';
@@ -33,9 +33,9 @@ export function workOf(said: readonly Said[], options: Options = {}): Work {
   return { transaction: false, rows: false, format: 1, ...options, statements };
 }
 
-/** Does what threads do, when a test says so. */
+/** Runs worker jobs on this thread, when the test calls `run`. */
 class HeldWork implements LongWork {
-  /** What waits for a thread: does it, or fails it. */
+  /** Pending jobs. Each function runs its job, or fails it with `failure`. */
   readonly #jobs: ((failure: string | null) => void)[] = [];
   readonly #make: () => LongRunner;
   #runner: LongRunner | null = null;
@@ -58,12 +58,12 @@ class HeldWork implements LongWork {
     throw new Error('A backup needs a thread');
   }
 
-  /** Does all that waits. */
+  /** Runs all pending jobs. */
   run(): void {
     for (const job of this.#jobs.splice(0)) job(null);
   }
 
-  /** The thread dies instead. */
+  /** Fails all pending jobs, as if the thread had crashed. */
   fail(message: string): void {
     for (const job of this.#jobs.splice(0)) job(message);
   }
@@ -88,16 +88,16 @@ class HeldWork implements LongWork {
   }
 }
 
-/** What a node may be given. */
+/** Options of `TestNode`. */
 export interface TestNodeOptions {
-  /** With the state that is to be opened. */
+  /** A disk that contains the state to open. */
   readonly disk: MemoryDisk;
-  /** For page versions. */
+  /** Memory for page versions. */
   readonly memoryBytes: number;
   readonly spillPath: string;
   readonly writeTimeoutMs: number;
   readonly functions: FunctionsFile;
-  /** Missing: work that a test has done by `work.run()`. */
+  /** Default: jobs wait until the test calls `work.run()`. */
   readonly makeLongWork: (versions: PageVersions, main: MainFile) => LongWork;
 }
 
@@ -105,7 +105,7 @@ export interface TestNodeOptions {
 export class TestNode {
   readonly disk: MemoryDisk;
   readonly machine: DatabaseMachine;
-  /** For temporary files. */
+  /** Directory for temporary files. */
   readonly directory: string = temporaryDirectory();
   limits: DatabaseLimits = { ...DEFAULT_SETTINGS, changes: true };
   readonly fatal: Error[] = [];
@@ -153,7 +153,7 @@ export class TestNode {
     return must(answers[0], () => 'There is no answer');
   }
 
-  /** The first value of the first row of a read; without rows its result. */
+  /** Returns the first value of a query, or the whole result if it has no rows. */
   value(sql: string): unknown {
     const [result] = this.read([sql]) as { readonly values?: unknown[][] }[];
     return result?.values?.[0]?.[0] ?? result;
@@ -213,7 +213,7 @@ export class TestNode {
   }
 }
 
-/** Values of this size take a thread, and so many of them some entries. */
+/** An INSERT that is large enough to need a worker thread and several log entries. */
 export const LONG = `INSERT INTO t (b) WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1
   FROM n WHERE x < 20) SELECT hex(randomblob(10000)) FROM n`;
 
@@ -225,10 +225,10 @@ export function madeGroup(count = 2): TestGroup {
   return group;
 }
 
-/** Machines over one log. Entries are committed, and applied, when a test says so. */
+/** State machines that share one log. The test decides when entries are committed and applied. */
 export class TestGroup {
   readonly nodes: TestNode[];
-  /** Of the leader: what is beyond `committed` can still be lost. */
+  /** The leader's log. Entries after `committed` can still be lost. */
   readonly log: Entry[] = [];
   committed: Index = 0;
   leader: TestNode;
@@ -243,7 +243,7 @@ export class TestGroup {
     return must(this.nodes[at], () => `There is no node ${at}`);
   }
 
-  /** Has the leader execute a request to its end, and append it. Gives the results. */
+  /** Executes a whole request on the leader and appends its entries. Returns the results. */
   write(said: readonly Said[], options?: Options): unknown[] {
     const results = this.execute(said, options);
     if (results !== null) return results;
@@ -254,7 +254,7 @@ export class TestGroup {
     }
   }
 
-  /** The same up to where a thread has to go on: null. */
+  /** Like `write`, but stops and returns null when a worker thread has to take over. */
   execute(said: readonly Said[], options?: Options): unknown[] | null {
     const { machine } = this.leader;
     const results = machine.execute(workOf(said, options), clock.now() + 5000);
@@ -268,10 +268,10 @@ export class TestGroup {
     const finished: Finished[] = [];
     this.leader.machine.finish((outcome) => void finished.push(outcome));
     this.leader.work.run();
-    return must(finished[0], () => 'The thread gave nothing');
+    return must(finished[0], () => 'The thread returned no result');
   }
 
-  /** Puts entries of the leader into the log; each is made before the one before it is there. */
+  /** Appends the leader's entries to the log, creating each before the previous one is added. */
   append(entries: Iterable<Uint8Array>): void {
     const iterator = entries[Symbol.iterator]();
     for (let next = iterator.next(); next.done !== true;) {
@@ -296,7 +296,7 @@ export class TestGroup {
     assert(machine.apply(normal, through));
   }
 
-  /** A node dies, and starts again from its last checkpoint. One that leads goes on doing so. */
+  /** Kills a node and restarts it from its last checkpoint. A leader stays the leader. */
   restart(at: number): TestNode {
     const { disk } = this.node(at);
     disk.kill();
@@ -306,7 +306,7 @@ export class TestGroup {
     return node;
   }
 
-  /** Another node leads, whose log has `kept` entries. */
+  /** Makes `node` the leader, and truncates the log to `kept` entries. */
   elect(node: TestNode, kept: Index = this.log.length): void {
     assert(kept >= this.committed);
     this.leader.machine.follow();

@@ -2,16 +2,16 @@ import { OverBudget } from '../execute/watch.ts';
 import { type BaseFile, DamagedPage } from '../pages/base-file.ts';
 
 /**
- * `main.db` for the thread of the event loop. While that executes a request, a read that comes too
- * late, or finds damage, throws `OverBudget`: another thread can take its time, and tell.
+ * Reads `main.db` on the main thread, with a time limit. During a request, a read that exceeds the
+ * limit or finds a damaged page throws `OverBudget`, so that a worker thread takes over.
  */
 export class HastyBase implements BaseFile {
-  /** It has thrown `OverBudget` since `hurry`. */
+  /** Whether a read has thrown `OverBudget` since the last call of `hurry`. */
   isSpent = false;
   readonly #base: BaseFile;
   readonly #now: () => number;
   #ms = Infinity;
-  /** When the request read first. */
+  /** Time of the request's first read. */
   #since: number | null = null;
 
   constructor(base: BaseFile, now: () => number) {
@@ -23,14 +23,14 @@ export class HastyBase implements BaseFile {
     return this.#base.pageCount;
   }
 
-  /** A request begins, whose reads may take so long together. */
+  /** Starts a request whose reads must finish within `ms` milliseconds of the first one. */
   hurry(ms: number): void {
     this.#ms = ms;
     this.#since = null;
     this.isSpent = false;
   }
 
-  /** It is over: reads take what they take. */
+  /** Ends the request and removes the time limit. */
   relax(): void {
     this.#ms = Infinity;
   }

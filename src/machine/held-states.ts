@@ -7,7 +7,7 @@ import type { Index } from '../raft/entry.ts';
 import type { Cancellation } from '../storage/hash-file.ts';
 import { type Done, runTask } from '../storage/task.ts';
 
-/** How long a state is kept for somebody to compare it. */
+/** How long a state is kept for comparison with other nodes. */
 const HOLD_MS = 60_000;
 
 /** States that all nodes keep at the same index, so that they can be compared page by page. */
@@ -42,7 +42,7 @@ export class HeldStates {
   hash(index: Index, done: Done<string>): void {
     const state = this.#states.get(index);
     if (state === undefined) {
-      const error = new QuorliteError('not-ready', `The state at ${index} is not kept here`);
+      const error = new QuorliteError('not-ready', `No state is held at index ${index}`);
       done({ error, result: null });
       return;
     }
@@ -59,7 +59,7 @@ export class HeldStates {
     });
   }
 
-  /** Forgets all of them: the state was replaced, or the database closes. */
+  /** Releases all held states, when the database is replaced or closed. */
   clear(): void {
     this.#life.cancelled = true;
     this.#life = { cancelled: false };

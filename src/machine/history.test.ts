@@ -19,7 +19,7 @@ const CREATE = [
 const numbers = (count: number): string =>
   `WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n WHERE x < ${count})`;
 
-/** What clients do; the last ones take a thread, and some entries. */
+/** Client statements. The last ones need a worker thread and several log entries. */
 const STATEMENTS: readonly ((some: number) => string)[] = [
   (some) => `INSERT INTO t (b) VALUES (${some})`,
   (some) => `INSERT INTO t (b) VALUES (printf('%.*c', ${some * 10}, 'x'))`,
@@ -38,13 +38,13 @@ const STATEMENTS: readonly ((some: number) => string)[] = [
 ];
 
 interface Request {
-  /** Of its last entry. */
+  /** Index of the request's last entry. */
   readonly index: Index;
   readonly said: readonly string[];
   readonly transaction: boolean;
 }
 
-/** What all of it is to lead to: requests on an ordinary SQLite, once they are committed. */
+/** The reference model: runs committed requests on an ordinary SQLite database. */
 class Truth {
   readonly #database = new DatabaseSync(':memory:', { enableForeignKeyConstraints: false });
   readonly #requests: Request[] = [];
@@ -53,7 +53,7 @@ class Truth {
     this.#requests.push(request);
   }
 
-  /** Everything after `index` is lost. */
+  /** Discards the requests after `index`. */
   dropAfter(index: Index): void {
     while ((this.#requests.at(-1)?.index ?? 0) > index) this.#requests.pop();
   }
@@ -74,13 +74,13 @@ class Truth {
     try {
       this.#database.exec(sql);
     } catch {
-      // It failed on the machines as well, if the tables are equal in the end.
+      // The final comparison of the tables verifies that it failed on the nodes too.
       if (this.#database.isTransaction) this.#database.exec('ROLLBACK');
     }
   }
 }
 
-/** A client that asks any node for what has changed, and does the same on a database of its own. */
+/** A client that reads the change stream from any node, and replays it on its own database. */
 class Follower {
   readonly #connection = openEmpty();
   #index: Index = 0;
@@ -92,7 +92,7 @@ class Follower {
       if (part === null) return false;
       for (const record of part.records) {
         const reader = new ChangesReader(unpackBody(record) as Uint8Array);
-        // What nobody can see, others cannot follow.
+        // Null items mark the ends of transactions and change nothing.
         for (const change of reader.items()) if (change !== null) apply(this.#connection, change);
         assert(reader.isWhole);
       }
@@ -120,7 +120,7 @@ function live(seed: number, steps: number): void {
     const isLong = group.execute(said, { transaction }) === null;
     if (isLong) group.append(group.finish().entries);
     truth.add({ index: group.log.length, said, transaction });
-    // Otherwise its beginning could survive alone.
+    // Commit it now, or a leader change could keep only its first statements.
     if (isLong && !transaction) group.committed = group.log.length;
   };
   write(CREATE, false);
@@ -178,7 +178,7 @@ function live(seed: number, steps: number): void {
 }
 
 for (const seed of [1, 2, 3]) {
-  test(`machines agree, and with an ordinary SQLite, whatever happens (seed ${seed})`, () => {
+  test(`nodes match each other and ordinary SQLite under random faults (seed ${seed})`, () => {
     live(seed, 60);
   });
 }

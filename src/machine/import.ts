@@ -11,7 +11,7 @@ import { KeptReplies } from './kept-replies.ts';
 import { factsOf } from './metadata.ts';
 import { FIRST_STATE } from './sequence.ts';
 
-/** What a SQLite file begins with; see https://www.sqlite.org/fileformat.html. */
+/** The first bytes of a SQLite file; see https://www.sqlite.org/fileformat.html. */
 const MAGIC = Buffer.from('SQLite format 3\0');
 const HEADER_BYTES = 100;
 const PAGE_SIZE_AT = 16;
@@ -21,23 +21,23 @@ const PAGE_COUNT_AT = 28;
 const ENCODING_AT = 56;
 const VALID_FOR_AT = 92;
 
-/** What an import needs. */
+/** Options of `importFile`. */
 export interface Import {
   readonly disk: Disk;
   readonly clock: Clock;
   /** The SQLite file. */
   readonly from: string;
-  /** A new file: the copy that a group can begin with. */
+  /** Path of the snapshot file to create. A Raft group can start from it. */
   readonly to: string;
-  /** Where the log of the group goes on. */
+  /** The log index of the snapshot; the group's log continues after it. */
   readonly index: Index;
   readonly cancellation: Cancellation;
 }
 
 /**
- * Makes the copy that a group begins with out of a SQLite file.
+ * Converts a SQLite file to the initial snapshot of a Raft group.
  *
- * @throws {QuorliteError} to `done`: `invalid-request` when the file is none, or not whole
+ * @throws {QuorliteError} to `done`: `invalid-request` if the file is invalid or truncated
  */
 export function importFile(options: Import, done: (error: Error | null) => void): void {
   const { disk, clock, from, to: path, index, cancellation } = options;
@@ -57,7 +57,7 @@ export function importFile(options: Import, done: (error: Error | null) => void)
     return;
   }
   const clockMs = Math.floor(clock.calendar());
-  // What clients sent to the database before it is not known here.
+  // Replies to requests from before the import are unknown.
   const mark = { index, ...factsOf({ ...FIRST_STATE, clockMs }, new KeptReplies(index)) };
   runTask(writeCopy({ disk, clock, path }, pages, mark), cancellation, ({ error }) => {
     file.close();
@@ -65,7 +65,7 @@ export function importFile(options: Import, done: (error: Error | null) => void)
   });
 }
 
-/** The pages of a SQLite file that nobody else uses. */
+/** The pages of a SQLite file that no other process is using. */
 class PlainPages implements BaseFile {
   readonly pageCount: number;
   readonly #file: DiskFile;
@@ -86,15 +86,17 @@ class PlainPages implements BaseFile {
           `page_size=${PAGE_BYTES}; VACUUM'"`,
       );
     }
-    // 0: it is empty.
+    // The encoding is 1 for UTF-8, and 0 in an empty database.
     if (header.readUInt32BE(ENCODING_AT) > 1) {
       throw refused('its text is UTF-16, and must be UTF-8: load what "sqlite3 FILE .dump" writes');
     }
-    // Very old versions did not keep the number of pages.
+    // Very old SQLite versions did not store the page count in the header.
     const isValid = header.readUInt32BE(COUNTER_AT) === header.readUInt32BE(VALID_FOR_AT);
     const pageCount = isValid ? header.readUInt32BE(PAGE_COUNT_AT) : size / PAGE_BYTES;
     if (pageCount === 0 || !Number.isInteger(pageCount) || size < pageCount * PAGE_BYTES) {
-      throw refused(`it is cut off: it has ${size} bytes of ${Math.ceil(pageCount) * PAGE_BYTES}`);
+      throw refused(
+        `it is truncated: it has ${size} bytes of ${Math.ceil(pageCount) * PAGE_BYTES}`,
+      );
     }
     this.pageCount = pageCount;
     this.#file = file;

@@ -8,24 +8,24 @@ import type { Index } from '../raft/entry.ts';
 import type { Task } from '../storage/task.ts';
 import type { Step } from './sequence.ts';
 
-/** The rows that committed entries have changed, for whoever follows the database. */
+/** The rows changed by committed entries, kept for subscribers to the change stream. */
 export class KeptChanges {
   readonly #history: ChangeHistory;
   readonly #clock: Clock;
   readonly #limits: () => DatabaseLimits;
-  /** Of a transaction that is not complete. */
+  /** Changes of the transaction that is still incomplete. */
   #parts: ChangeRecord[] = [];
-  /** Of an entry of it nobody kept the rows. */
+  /** Whether an entry of the current transaction changed rows without recording them. */
   #isUnknown = false;
 
-  /** `main` is open. @throws {QuorliteError} `disk` */
+  /** `main` must be open. @throws {QuorliteError} `disk` */
   constructor(main: MainFile, clock: Clock, limits: () => DatabaseLimits) {
     this.#history = new ChangeHistory(main.place, main.mark?.index ?? 0);
     this.#clock = clock;
     this.#limits = limits;
   }
 
-  /** Takes note of a committed entry. */
+  /** Records the changes of a committed entry. */
   take(index: Index, { clockMs, drops, ends, isChange, rows }: Step): void {
     if (drops) this.abandon();
     if (rows === null) this.#isUnknown ||= isChange;
@@ -36,34 +36,34 @@ export class KeptChanges {
     this.abandon();
   }
 
-  /** The transaction will never be complete. */
+  /** Discards the changes collected for the current transaction. */
   abandon(): void {
     if (this.#parts.length > 0) this.#parts = [];
     this.#isUnknown = false;
   }
 
-  /** The database is another one, as of the entry `index`. */
+  /** Restarts the history: the database was replaced at the entry `index`. */
   begin(index: Index): void {
     this.abandon();
     this.#history.begin(index);
   }
 
-  /** All changes after this entry are here; null: they are not kept. */
+  /** The index after which all changes are available, or null if changes are not kept. */
   get after(): Index | null {
     return this.#limits().changes ? this.#history.after : null;
   }
 
-  /** Where a reader starts that wants what follows `applied`: never within a transaction. */
+  /** Returns `applied`, or the index before its transaction if that is still incomplete. */
   startAfter(applied: Index): Index {
     return (this.#parts[0]?.index ?? applied + 1) - 1;
   }
 
-  /** The next changes after the entry `index`; null: they are not all here. */
+  /** Returns the next changes after the entry `index`, or null if some are no longer available. */
   read(index: Index): HistoryPart | null {
     return this.#history.read(index);
   }
 
-  /** Makes durable what is here, before the database is. */
+  /** Makes the history durable. Runs before each checkpoint of the database. */
   save(): Task<void> {
     const { changes: isKept, changesMaxBytes: maxBytes, changesMaxAgeMs } = this.#limits();
     const sinceMs = this.#clock.calendar() - changesMaxAgeMs;

@@ -11,14 +11,14 @@ function keyOf(number: number, more: Partial<RequestKey> = {}): RequestKey {
   return { client: 'c', number, received: 0, since: 0, digest: '', ...more };
 }
 
-/** What a request gets: the text of a reply, the code of an error, or null when it is new. */
+/** Looks up `key`. Returns the reply text, an error code, or null for a new request. */
 function found(kept: KeptReplies, key: RequestKey): string | null {
   const reply = kept.find(key);
   if (reply instanceof Error) return reply.code;
   return reply === null ? null : Buffer.from(reply).toString();
 }
 
-test('find() gives the reply of a number, and null for a new one', () => {
+test('find() returns the reply of a number, and null for a new one', () => {
   const kept = new KeptReplies();
   kept.add(1, [keep(keyOf(1), encodeText('one')), keep(keyOf(3), encodeText('three'))]);
   assert.deepEqual(
@@ -29,7 +29,7 @@ test('find() gives the reply of a number, and null for a new one', () => {
   assert.equal(found(kept, keyOf(1, { client: 'another' })), null);
 });
 
-test('find() refuses numbers whose replies the client said it has', () => {
+test('find() rejects requests whose replies the client has acknowledged', () => {
   const kept = new KeptReplies();
   for (let number = 1; number <= 5; number++)
     kept.add(number, [keep(keyOf(number, { received: number - 1 }), encodeText('x'))]);
@@ -39,10 +39,10 @@ test('find() refuses numbers whose replies the client said it has', () => {
   );
 });
 
-test('find() tells a client that was forgotten from a new one', () => {
+test('find() distinguishes an evicted client from a new one', () => {
   const kept = new KeptReplies();
   const reply = new Uint8Array(16_000);
-  // Each is a client of its own: 600 of them are more than may be kept.
+  // 600 clients with one large reply each exceed the size limit.
   for (let at = 1; at <= 600; at++) kept.add(at, [keep(keyOf(1, { client: `c${at}` }), reply)]);
   assert.equal(found(kept, keyOf(1, { client: 'c1' })), 'forgotten');
   assert.equal(found(kept, keyOf(1, { client: 'new', since: 600 })), null);
@@ -52,7 +52,7 @@ test('find() tells a client that was forgotten from a new one', () => {
   assert.equal(found(kept, long.key), 'already-done');
 });
 
-test('decode() gives back what encode() wrote', () => {
+test('decode() reverses encode()', () => {
   const kept = new KeptReplies();
   for (let at = 1; at <= 700; at++)
     kept.add(at, [keep(keyOf(at, { client: `c${at % 9}`, received: at - 20 }), encodeText('yes'))]);
@@ -61,7 +61,7 @@ test('decode() gives back what encode() wrote', () => {
   assert.deepEqual(KeptReplies.decode(new ByteReader(new Uint8Array())), new KeptReplies());
 });
 
-/** Sends a request with a key; gives its results. */
+/** Sends a request with a key; returns its results. */
 function send(group: TestGroup, sql: string, key: RequestKey): string {
   const { machine } = group.leader;
   const terms = { mayStayOpen: false, key };
@@ -82,7 +82,7 @@ for (const [how, sql, added] of [
     const group = madeGroup();
     const key = keyOf(1);
     const first = send(group, sql, key);
-    // Before its entry is committed, after that, by another leader, and after a restart.
+    // Retry before the commit, after it, on another leader, and after a restart.
     const replies = [send(group, sql, key)];
     group.commit();
     replies.push(send(group, sql, key));
@@ -124,7 +124,7 @@ test('a part of a request is not executed again when a later one was executed', 
   const codesOf = (more: Partial<RequestKey>): readonly (string | null)[] => {
     const kept = new KeptReplies();
     kept.add(1, [keep(keyOf(2, more), encodeText('done'))]);
-    // What was rolled back has an empty reply.
+    // A rolled-back transaction has an empty reply.
     kept.add(2, [keep(keyOf(4, more), NO_BYTES)]);
     return [1, 2, 3, 5].map((number) => found(kept, keyOf(number, more)));
   };
@@ -133,7 +133,7 @@ test('a part of a request is not executed again when a later one was executed', 
   assert.deepEqual(codesOf({ digest: 'rights' }), [null, 'done', null, null]);
 });
 
-test('what comes before BEGIN in a request is not executed again with it', () => {
+test('statements before BEGIN are not repeated when the request is retried', () => {
   const group = madeGroup();
   const { machine } = group.leader;
   const terms = { mayStayOpen: true, key: keyOf(1) };

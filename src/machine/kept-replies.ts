@@ -1,10 +1,10 @@
 /**
- * Replies to requests that have a key, so that one that is sent again gets its first reply and is
- * not executed twice. They are part of the replicated state: entries carry them, and every node
- * drops the same ones at the same entry.
+ * Replies to requests with an idempotency key, so that a retry gets the original reply and is not
+ * executed twice. They are part of the replicated state: entries carry them, and every node evicts
+ * the same replies at the same entry.
  *
- * A client that is not known may be new, or forgotten. `#forgotten` is the newest entry of all that
- * were forgotten: who has chosen its name after that entry is new.
+ * An unknown client is either new or was evicted. `#forgotten` is the index of the last request of
+ * any evicted client, so a client that chose its name after that entry must be new.
  */
 
 import type { ByteReader } from '../base/bytes.ts';
@@ -13,28 +13,28 @@ import { QuorliteError } from '../base/errors.ts';
 import { ALONE, readKey, type RequestKey, writeKey } from '../command/request-key.ts';
 import type { Index } from '../raft/entry.ts';
 
-/** Clients whose replies are kept; those that wrote last. */
+/** Maximum number of clients whose replies are kept. The most recent writers stay. */
 const CLIENTS_MAX = 32_768;
 
-/** What all replies may take, with their keys: they are written with every checkpoint. */
+/** Maximum total size of replies and keys; every checkpoint writes all of them. */
 const BYTES_MAX = 8_388_608;
 
-/** A longer reply is not kept, only that the request was executed. */
+/** For a longer reply, only the fact that the request was executed is kept. */
 const REPLY_BYTES_MAX = 16_384;
 
-/** What a client or a reply takes besides its text. */
+/** Estimated overhead per client and per reply. */
 const FRAME_BYTES = 32;
 
-/** A reply and the key of its request. Null: it was too long to be kept. */
+/** A reply and the key of its request. `results` is null if the reply was not kept. */
 export interface KeptReply {
   readonly key: RequestKey;
   readonly results: Uint8Array | null;
 }
 
 interface Client {
-  /** The entry of its last request. */
+  /** Log index of the client's last request. */
   at: Index;
-  /** It has the replies to all requests with smaller numbers. */
+  /** The client has received the replies to all requests with smaller numbers. */
   received: number;
   readonly replies: Map<number, KeptReply>;
 }
@@ -45,12 +45,12 @@ export class KeptReplies {
   #forgotten: Index;
   #bytes = 0;
 
-  /** `forgotten`: whoever has chosen its name before this entry may have been forgotten. */
+  /** Clients that chose their name before the entry `forgotten` may have been evicted. */
   constructor(forgotten: Index = 0) {
     this.#forgotten = forgotten;
   }
 
-  /** What a request gets that was executed before; null: it was not. */
+  /** Returns the reply or error for a repeated request, or null if the request is new. */
   find(key: RequestKey): Uint8Array | QuorliteError | null {
     const client = this.#clients.get(key.client);
     const reply = client?.replies.get(key.number);
@@ -63,7 +63,7 @@ export class KeptReplies {
     );
   }
 
-  /** An entry with these replies is committed. */
+  /** Adds the replies of a committed entry, and evicts the oldest clients if over a limit. */
   add(index: Index, replies: readonly KeptReply[]): void {
     for (const reply of replies) this.#add(index, reply);
     for (const [name, client] of this.#clients) {
@@ -75,7 +75,7 @@ export class KeptReplies {
     }
   }
 
-  /** All of them: varint newest forgotten, varint clients, each: varint last entry, replies. */
+  /** Encodes: varint `#forgotten`, varint client count; per client: varint last index, replies. */
   encode(): Uint8Array {
     const writer = new ByteWriter(this.#bytes + 64).varint(this.#forgotten);
     writer.varint(this.#clients.size);
@@ -86,7 +86,7 @@ export class KeptReplies {
     return writer.view();
   }
 
-  /** What `encode` wrote; a state of an older version has nothing. */
+  /** Decodes the output of `encode`. Checkpoints of older versions contain no replies. */
   static decode(reader: ByteReader): KeptReplies {
     const kept = new KeptReplies();
     if (reader.left === 0) return kept;
@@ -105,7 +105,7 @@ export class KeptReplies {
       client = { at: index, received: 0, replies: new Map() };
       this.#bytes += FRAME_BYTES + name.length;
     }
-    // Those that wrote last come last.
+    // Reinsert the client, to keep the map ordered by last write.
     this.#clients.delete(name);
     this.#clients.set(name, client);
     client.at = index;
@@ -114,7 +114,7 @@ export class KeptReplies {
     client.replies.set(number, reply);
     this.#bytes += bytesOf(reply);
     client.received = Math.max(client.received, received);
-    // They are nearly in order: what comes later is dropped later.
+    // Replies are almost sorted by number; a later call drops any that this loop misses.
     for (const [old, replaced] of client.replies) {
       if (old >= client.received) break;
       client.replies.delete(old);
@@ -123,7 +123,7 @@ export class KeptReplies {
   }
 }
 
-/** A reply to be kept; small results share memory with others. */
+/** Copies a reply for storage, because small results share their buffer with other data. */
 export function keep(key: RequestKey, results: Uint8Array | null): KeptReply {
   const isKept = results !== null && results.length <= REPLY_BYTES_MAX;
   return { key, results: isKept ? new Uint8Array(results) : null };
@@ -139,7 +139,7 @@ export function writeReplies(writer: ByteWriter, replies: readonly KeptReply[]):
   }
 }
 
-/** Replies as `writeReplies` wrote them. */
+/** Reads the output of `writeReplies`. */
 export function readReplies(reader: ByteReader): readonly KeptReply[] {
   const replies: KeptReply[] = [];
   for (let left = reader.varint(); left > 0 && !reader.failed; left--) {
@@ -149,7 +149,7 @@ export function readReplies(reader: ByteReader): readonly KeptReply[] {
   return replies;
 }
 
-/** What a request gets whose number has this reply. */
+/** Returns the stored results for a retry, or an error if they are gone or the key was reused. */
 export function repeated(
   { key, results }: KeptReply,
   again: RequestKey,
@@ -157,22 +157,22 @@ export function repeated(
   if (key.digest !== again.digest)
     return new QuorliteError(
       'invalid-request',
-      'Cannot execute the request: its key was used for another one. Choose a new key',
+      'Cannot execute the request: its key was used for another request. Choose a new key',
     );
   if (results !== null) return results;
   return wasExecuted();
 }
 
 /**
- * Parts of one request follow each other. One that has no reply, and a later one has, was executed
- * in the transaction that ended with the later one: empty results say that it was rolled back.
+ * The parts of a request are numbered consecutively. If a part has no reply but a later part has,
+ * it ran in the transaction that the later part ended. Empty results mean a rollback.
  */
 function foundLater({ since, number }: RequestKey, { replies }: Client): QuorliteError | null {
   if (since !== ALONE) return null;
   const later = [...replies.values()].find(({ key }) => key.number > number);
   if (later === undefined) return null;
   if (later.results?.length !== 0) return wasExecuted();
-  const text = 'The transaction of the request was rolled back before. Choose a new key';
+  const text = 'The transaction of the request was already rolled back. Choose a new key';
   return new QuorliteError('transaction-ended', text);
 }
 

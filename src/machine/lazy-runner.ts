@@ -6,15 +6,15 @@ import { Runner } from '../execute/runner.ts';
 import type { Done, Limits, Unfinished, Work } from '../execute/work.ts';
 import { packSettings, unpackSettings } from './settings.ts';
 
-/** Who has a connection that can be closed between two requests. */
+/** The owner of a connection that may be closed between two requests. */
 export interface ConnectionOwner {
   close(): void;
 }
 
-/** Where connections to a database come from. */
+/** Opens connections to a database and tracks their use. */
 export interface Connections {
   open(owner: ConnectionOwner): Connection;
-  /** `owner` uses its connection, or has closed it. */
+  /** Report that `owner` has used, or closed, its connection. */
   used(owner: ConnectionOwner): void;
   closed(owner: ConnectionOwner): void;
 }
@@ -22,11 +22,11 @@ export interface Connections {
 /** How a connection is opened. */
 export interface LazyRunnerOptions {
   readonly connections: Connections;
-  /** PRAGMAs that the file needs, when it is opened. */
+  /** Returns the PRAGMAs to execute on each new connection. */
   readonly pragmas: () => string;
   /** Monotonic milliseconds. */
   readonly now: () => number;
-  /** Gets the rows that are changed; null: nobody wants them now. */
+  /** Returns the recorder for changed rows, or null if recording is off. */
   readonly recorder: () => ChangeRecorder | null;
 }
 
@@ -35,7 +35,7 @@ export class LazyRunner {
   readonly #options: LazyRunnerOptions;
   #connection: Connection | null = null;
   #runner: Runner | null = null;
-  /** Those that the connection has; a new one has none. */
+  /** The packed settings in effect on the connection; 0 on a new connection. */
   #settings = 0;
 
   constructor(options: LazyRunnerOptions) {
@@ -53,9 +53,9 @@ export class LazyRunner {
   }
 
   /**
-   * Runs a request, or what is left of it, with the packed `settings` of the database.
+   * Runs or resumes a request with the packed `settings` of the database.
    *
-   * @throws when storage failed; what was not committed is rolled back then
+   * @throws if storage failed; uncommitted changes are then rolled back
    */
   run(
     work: Work,
@@ -75,18 +75,18 @@ export class LazyRunner {
     }
   }
 
-  /** Whether none of `statements` changes anything; false when that cannot be told here. */
+  /** Whether all `statements` are read-only. Returns false if that cannot be determined. */
   onlyReads(statements: readonly Statement[], limits: Limits, rights?: TableRights): boolean {
     try {
       return this.#open().onlyReads(statements, limits, rights);
     } catch {
-      // The database cannot be read: to execute them will show it.
+      // The database cannot be read. Executing the statements will report the error.
       this.close();
       return false;
     }
   }
 
-  /** Not when SQLite crashed under another database. */
+  /** Also false after the shared SQLite instance crashed while serving another database. */
   get isOpen(): boolean {
     return this.#runner !== null && this.#connection?.isLost === false;
   }
@@ -97,7 +97,7 @@ export class LazyRunner {
     return this.#runner;
   }
 
-  /** Rolls back what is not committed. The next request has a new connection. */
+  /** Rolls back uncommitted changes. The next request opens a new connection. */
   close(): void {
     if (this.#connection === null) return;
     this.#connection.close();

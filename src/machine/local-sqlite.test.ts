@@ -4,7 +4,7 @@ import { test, type TestContext } from 'node:test';
 import type { Said } from '../execute/client.suite.ts';
 import { clock, madeGroup, type TestGroup } from './group.suite.ts';
 
-/** A group whose leader has all pages on a disk where each read takes so long. */
+/** Creates a group whose leader has all pages on a disk where each read takes `readMs`. */
 function slowGroup(t: TestContext, readMs: number): TestGroup {
   const group = madeGroup();
   group.write([['INSERT INTO t (b) VALUES (?)', 'x']]);
@@ -22,7 +22,7 @@ function slowGroup(t: TestContext, readMs: number): TestGroup {
   return group;
 }
 
-test('write() and read() leave it to a thread to wait for the disk', (t) => {
+test('write() and read() move to a worker thread when the disk is slow', (t) => {
   const group = slowGroup(t, 6);
   assert.equal(group.leader.value('SELECT b FROM t'), 'x');
   assert.equal(group.execute(["UPDATE t SET b = 'y'"]), null);
@@ -31,12 +31,12 @@ test('write() and read() leave it to a thread to wait for the disk', (t) => {
   assert.equal(group.node(1).value('SELECT b FROM t'), 'y');
 });
 
-test('write() reads from a fast disk itself', (t) => {
+test('write() stays on the main thread when the disk is fast', (t) => {
   const group = slowGroup(t, 1);
   assert.notEqual(group.execute(["UPDATE t SET b = 'y'"]), null);
 });
 
-test('write() gives up what can take long, and nothing else', () => {
+test('write() moves only potentially slow statements to a worker thread', () => {
   const group = madeGroup();
   const rows = (count: number, value: string): string =>
     `INSERT INTO t (b) WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n
@@ -48,7 +48,7 @@ test('write() gives up what can take long, and nothing else', () => {
     [rows(100_000, 'x'), true],
     [['INSERT INTO t (b) VALUES (?)', new Uint8Array(16_000)], false],
     [['INSERT INTO t (b) VALUES (?)', new Uint8Array(17_000)], true],
-    // Nothing can interrupt it, and 64 KB take a second.
+    // `instr` cannot be interrupted, and takes a second on 64 KB.
     ["SELECT instr(zeroblob(17000), x'01')", true],
   ];
   for (const [said, isLong] of cases) {
@@ -59,7 +59,7 @@ test('write() gives up what can take long, and nothing else', () => {
   group.compare();
 });
 
-test('onlyReads() is false for what cannot be read', (t) => {
+test('onlyReads() returns false when the database cannot be read', (t) => {
   const { leader } = slowGroup(t, 0);
   const select = [{ sql: 'SELECT * FROM t', positional: [], named: [] }];
   leader.disk.fault = ({ operation }) => (operation === 'read' ? 'disk' : null);

@@ -19,7 +19,7 @@ import { LazyRunner } from './lazy-runner.ts';
 import type { SharedSqlite } from './shared-sqlite.ts';
 import { sizeLimit } from './size-limit.ts';
 
-/** So long may others wait for one request, milliseconds; `TURN_MS` of the replica is 5. */
+/** How long one request may block the event loop; the replica's `TURN_MS` is 5. */
 const REQUEST_MS = 10;
 
 /**
@@ -28,24 +28,24 @@ const REQUEST_MS = 10;
  */
 const VALUE_BYTES_MAX = 16_384;
 
-/** A point read takes a hundred steps, and 500 take 10 µs; a thread costs 50 µs. */
+/** Step budget of a read. A point read takes 100 steps; 500 take 10 µs; a worker costs 50 µs. */
 const READ_STEPS = 2_000;
 const READ_RESULT_BYTES_MAX = 65_536;
 
-/** Some milliseconds: a thousand rows in one request. */
+/** Step budget of a write: a few milliseconds, enough for a thousand rows. */
 const WRITE_STEPS = 200_000;
 const WRITE_RESULT_BYTES_MAX = 1_048_576;
 
-/** Texts to remember, and their length. */
+/** Limits on the number and length of the SQL texts in `#forThreads`. */
 const TEXTS_MAX = 1000;
 const TEXT_LENGTH_MAX = 1000;
 
-/** What SQLite on this thread works with. */
+/** Options of `LocalSqlite`. */
 export interface LocalSqliteOptions {
   readonly versions: PageVersions;
-  /** What `versions` reads from, too. */
+  /** The same base file that `versions` reads from. */
   readonly base: HastyBase;
-  /** Milliseconds since 1970, for `now`. */
+  /** Milliseconds since 1970, for SQL's `now`. */
   readonly calendar: () => number;
   /** Monotonic milliseconds. */
   readonly now: () => number;
@@ -54,8 +54,8 @@ export interface LocalSqliteOptions {
 }
 
 /**
- * SQLite on the thread of the event loop, for work that is over in a moment. What exceeds its
- * budget is given up, and can go on elsewhere.
+ * Runs short requests in SQLite on the main thread. A request that exceeds its budget is
+ * interrupted, and can continue on a worker thread.
  */
 export class LocalSqlite {
   readonly #base: HastyBase;
@@ -67,13 +67,13 @@ export class LocalSqlite {
   readonly #reading: LazyRunner;
   readonly #writeLimits: Limits;
   readonly #readLimits: Limits;
-  /** Statements that call functions of the user's: a thread gets them at once. */
+  /** Statements known to call user-defined functions. They go directly to a worker thread. */
   readonly #forThreads = new Set<string>();
-  /** Of the database, as the writer's connection has it. */
+  /** The database size limit that is set on the write connection. */
   #maxBytes = 0;
   #records = false;
   readonly #recorder = new ChangeRecorder(Infinity);
-  /** Something was executed since the last entry, and not recorded. */
+  /** Whether a write ran with row recording off since the last entry. */
   #hasUnrecorded = false;
 
   constructor({ versions, base, calendar, now, limits, sqlite }: LocalSqliteOptions) {
@@ -99,10 +99,10 @@ export class LocalSqlite {
   }
 
   /**
-   * Executes on the newest state; changes are in `PageVersions.seal`. Null: nothing was begun, and
-   * a thread has to do all of it.
+   * Executes a write on the newest state; `PageVersions.seal` returns its changes. Returns null if
+   * it was not started and must run entirely on a worker thread.
    *
-   * @throws when what was executed since the last entry is lost
+   * @throws if the changes made since the last entry are lost
    */
   write(work: Work, settings: number): Done | Unfinished | null {
     const { maxBytes, changes } = this.#limits();
@@ -113,7 +113,7 @@ export class LocalSqlite {
     return this.#run(this.#writing, work, this.#writeLimits, settings);
   }
 
-  /** The rows that were changed since the last call; null: not all were recorded. */
+  /** Returns the rows changed since the last call, or null if not all were recorded. */
   takeRows(): PackedBody | null {
     const isWhole = this.#records && !this.#hasUnrecorded;
     this.#hasUnrecorded = false;
@@ -122,7 +122,7 @@ export class LocalSqlite {
     return rows === undefined ? NO_BODY : packBody(rows);
   }
 
-  /** Answers from the newest committed state, or from `at`, or gives up likewise. */
+  /** Reads the state `at`, or the newest committed state. Returns null as `write` does. */
   read(work: Work, settings: number, at: State | null): Done | Unfinished | null {
     if (at !== null) this.#reader.begin(at);
     try {
@@ -132,23 +132,23 @@ export class LocalSqlite {
     }
   }
 
-  /** Whether none of `statements` changes anything; false when that cannot be told here. */
+  /** Whether all `statements` are read-only. Returns false if that cannot be determined. */
   onlyReads(statements: readonly Statement[], rights?: TableRights): boolean {
     return this.#reading.onlyReads(statements, this.#readLimits, rights);
   }
 
-  /** The newest state was changed by somebody else: what the writer's connection knows is old. */
+  /** Closes the write connection, whose cache is stale after an outside change of the state. */
   closeWriter(): void {
     this.#writing.close();
   }
 
-  /** What was executed since the last entry is dropped. */
+  /** Discards the changes made since the last entry. */
   dropChanges(): void {
     this.#writing.close();
     this.takeRows();
   }
 
-  /** Opens both anew when they are needed: the state was replaced. */
+  /** Closes both connections, as when the state is replaced. They reopen on demand. */
   reset(): void {
     this.#writing.close();
     this.#reading.close();
@@ -180,14 +180,16 @@ export class LocalSqlite {
     }
   }
 
-  /** After a change of the schema that may be wrong, and only takes longer. */
+  /**
+   * Sends `text` to workers from now on. If a schema change makes that needless, it is harmless.
+   */
   #remember(text: string): void {
     if (text.length > TEXT_LENGTH_MAX) return;
     if (this.#forThreads.size === TEXTS_MAX) this.#forThreads.clear();
     this.#forThreads.add(text);
   }
 
-  /** False when the base has no time for it. */
+  /** Opens the connection. Returns false if reading `main.db` exceeded the budget. */
   #opens(runner: LazyRunner): boolean {
     try {
       runner.open();

@@ -15,10 +15,10 @@ import {
   type Written,
 } from './long-work.ts';
 
-/** A command that a thread has to bring to its end. */
+/** A command that a worker thread has to finish. */
 export interface LongCommand {
   readonly work: Work;
-  /** Null: from its start. */
+  /** Where to resume the command, or null to run it from the start. */
   readonly from: Unfinished | null;
   readonly deadline: number;
   readonly key: RequestKey | null;
@@ -26,30 +26,30 @@ export interface LongCommand {
   readonly reader: Reader | undefined;
 }
 
-/** What a command needs to know of the newest state besides its pages. */
+/** The settings and the clock of the newest state. */
 type Surroundings = Pick<LongWrite, 'settings' | 'clockMs'>;
 
-/** What `LongCommands` work with. */
+/** Options of `LongCommands`. */
 export interface LongCommandsOptions {
   readonly longWork: LongWork;
   readonly versions: PageVersions;
   readonly clock: Clock;
   readonly writeTimeoutMs: number;
   readonly limits: () => DatabaseLimits;
-  /** A thread could not do its work. The client is told, too. */
+  /** Called when a worker thread fails. The client also receives the error. */
   readonly onFailure: (error: QuorliteError) => void;
 }
 
 /**
- * What a leader has a thread execute: one command at a time, or one transaction after whose first
- * command the thread waits for the next one.
+ * Runs the leader's long writes on a worker thread, one command at a time. While a transaction is
+ * open, the thread waits for that transaction's next command.
  */
 export class LongCommands {
   readonly #options: LongCommandsOptions;
   #next: LongCommand | null = null;
   /** The state on which the thread works, or holds a transaction open. */
   #pin: Pin | null = null;
-  /** Grows when this node stops leading: what a thread gives after that is dropped. */
+  /** Incremented when this node stops leading, so that late results of a worker are ignored. */
   #term = 0;
 
   constructor(options: LongCommandsOptions) {
@@ -61,14 +61,14 @@ export class LongCommands {
     return this.#pin !== null;
   }
 
-  /** `run` is to bring this one to its end. */
+  /** Sets the command that the next call of `run` executes. */
   give(command: LongCommand): void {
     this.#next = command;
   }
 
-  /** Has the thread execute what was given; `done` is not called after `drop`. */
+  /** Runs the command from `give` on the worker thread. `done` is not called after `drop`. */
   run(around: Surroundings, done: (written: Written, command: LongCommand) => void): void {
-    const command = must(this.#next, () => 'No command was given up');
+    const command = must(this.#next, () => 'No command is waiting for a worker thread');
     this.#next = null;
     const { clock, longWork, onFailure, versions, limits, writeTimeoutMs } = this.#options;
     const { work, from, deadline } = command;
@@ -107,7 +107,7 @@ export class LongCommands {
     if (leavesOpen(job)) command.reader?.whenLeft(end);
   }
 
-  /** Forgets all of it. */
+  /** Abandons the current command and any open transaction. */
   drop(): void {
     this.#term++;
     this.#next = null;

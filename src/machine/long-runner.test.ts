@@ -17,7 +17,7 @@ function largeGroup(): TestGroup {
   return group;
 }
 
-test('SQLite asks whether a long statement may go on, also while it sorts', (t) => {
+test('SQLite checks the time limit of a long statement even while it sorts', (t) => {
   const group = largeGroup();
   const { now } = clock;
   t.after(() => (clock.now = now));
@@ -36,7 +36,7 @@ test('SQLite asks whether a long statement may go on, also while it sorts', (t) 
   assert(questions > 100, `${questions} while it makes an index`);
 });
 
-test('sorts are in files when they are large', () => {
+test('large sorts use temporary files', () => {
   const { leader } = largeGroup();
   const sql = `SELECT sum(n) FROM (SELECT row_number() OVER (ORDER BY c) AS n
     FROM (SELECT printf('%s %.*c', b, 300, 'x') AS c FROM t))`;

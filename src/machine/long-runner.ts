@@ -37,30 +37,30 @@ const CHANGED_BYTES_MAX = 33_554_432;
 const LOG_BYTES_MAX = 268_435_456;
 
 /**
- * A sort puts as much as the page cache may have in order in one step, which nothing interrupts:
- * 8 MB take 60 ms.
+ * SQLite sorts up to one page cache of data in a single step that cannot be interrupted; 8 MB take
+ * 60 ms.
  */
 const PRAGMAS = 'PRAGMA cache_size = -8000; PRAGMA temp_store = file;';
 
-/** The limit of a request comes so much later: that of its statement has the better words. */
+/** Added to the request timeout, so that the more specific statement timeout is reported first. */
 const SLACK_MS = 50;
 
 const READER = 'reader';
 const WRITER = 'writer';
 
-/** What long work runs on. */
+/** Options of `LongRunner`. */
 export interface LongRunnerOptions {
   readonly module: WebAssembly.Module;
   readonly pages: SharedPages;
   /** `main.db` for this thread. */
   readonly base: BaseFile;
-  /** Its number among the readers of `pages`. */
+  /** This thread's reader number in `pages`. */
   readonly reader: number;
-  /** For temporary files. */
+  /** Directory for temporary files. */
   readonly directory: string;
-  /** About the size of one entry before compression. */
+  /** Approximate size of one entry before compression. */
   readonly entryBytes: number;
-  /** Of the user's own. */
+  /** User-defined SQL functions. */
   readonly functions?: readonly SqlFunction[];
   readonly random?: (into: Uint8Array) => void;
   readonly clock: Pick<Clock, 'now' | 'calendar'>;
@@ -74,14 +74,14 @@ export class LongRunner {
   readonly #sqlite: Sqlite;
   readonly #reading: LazyRunner;
   readonly #writing: LazyRunner;
-  /** For changed pages; a new one for each writer would wait for the garbage collector. */
+  /** Memory for changed pages. It is reused, because only garbage collection could free it. */
   #memory: SharedArrayBuffer | null = null;
-  /** Of the last write. */
+  /** The term and options of the last write. */
   #term = 0;
   #maxBytes = 0;
   #recordsRows = false;
   readonly #recorder: ChangeRecorder;
-  /** `now` is not before this. */
+  /** Lower bound for SQL's `now`. */
   #clockMs = 0;
   /** The transaction that the last write left open. */
   #open: DetachedWriter | null = null;
@@ -115,7 +115,7 @@ export class LongRunner {
     });
   }
 
-  /** There are two, which stay open as long as they are used. */
+  /** A thread has only two connections, so their use need not be tracked for eviction. */
   #connectionsTo(name: string, readOnly: boolean): Connections {
     return {
       open: () => this.#sqlite.open(name, { readOnly }),
@@ -125,9 +125,9 @@ export class LongRunner {
   }
 
   /**
-   * Answers from a committed state, within `timeoutMs`.
+   * Runs a read on a committed state, within `timeoutMs`.
    *
-   * @throws when storage failed, or did not keep that state
+   * @throws if storage failed, or the state is no longer available
    */
   read(job: LongRead, timeoutMs: number): Uint8Array {
     const { at, channel } = job;
@@ -140,7 +140,7 @@ export class LongRunner {
     }
   }
 
-  /** Sends a backup of the state that `job` names; nothing is left of it then. */
+  /** Sends a backup of the state `at` through `channel`. Returns an empty final piece. */
   backup({ at, content, channel }: LongBackup): Uint8Array {
     const send = sendTo(channel);
     const sqlite = this.#sqlite;
@@ -155,7 +155,7 @@ export class LongRunner {
       writeBackup(
         content,
         { reader: this.#reader, connect, vacuumed: () => this.#files.vacuumed },
-        // Several files of gzip, one after the other, are one.
+        // Concatenated gzip streams form a valid gzip file.
         content.compress ? (piece) => send(gzipSync(piece)) : send,
       );
       return NO_BYTES;
@@ -169,8 +169,8 @@ export class LongRunner {
   }
 
   /**
-   * Executes on the newest state, or goes on with the transaction that is open. `onExecuted`: many
-   * changes have to be collected yet.
+   * Executes a write on the newest state, or continues the open transaction. Calls `onExecuted` if
+   * the SQL has finished but its changes still have to be packed into several entries.
    */
   write(job: LongWrite, timeoutMs: number, onExecuted = (): void => {}): Written {
     const writer = job.continues ? this.#open : this.#begin(job);
@@ -202,7 +202,7 @@ export class LongRunner {
 
   #begin(job: LongWrite): DetachedWriter {
     const { directory, reader: number } = this.#options;
-    // A leader that was deposed does not end its transactions.
+    // A transaction may still be open here if this node lost leadership during it.
     const isOpen = this.#open !== null;
     const isSame = job.maxBytes === this.#maxBytes && job.recordsRows === this.#recordsRows;
     const isOther = job.term !== this.#term || !isSame;
@@ -227,13 +227,13 @@ export class LongRunner {
   /** @throws {QuorliteError} `too-large` */
   #takeRows(): readonly PackedBody[] {
     if (this.#recorder.isFull) {
-      const text = 'the request changes too many rows at once for those who follow the database';
+      const text = 'the request changes too many rows at once for the change stream';
       throw new QuorliteError('too-large', `${text}; do it in parts`);
     }
     return this.#recorder.take().map(packBody);
   }
 
-  /** Rolls back. The next write has a new connection, because this one may know what never was. */
+  /** Rolls back and closes the connection, whose cache may hold pages that were never committed. */
   #forget(): void {
     this.#open = null;
     this.#writing.close();
@@ -260,7 +260,7 @@ export class LongRunner {
       settings,
       from,
     );
-    // PRAGMA integrity_check takes a page that cannot be read for a result.
+    // PRAGMA integrity_check reports an unreadable page as a result row, not as an error.
     if (sqlite.failure !== null) throw sqlite.failure;
     return outcome;
   }
@@ -279,7 +279,7 @@ function pack(writer: DetachedWriter, entryBytes: number, onMore: () => void): P
   for (const body of writer.bodies(entryBytes)) {
     if (bodies.length === 1) onMore();
     const packed = packBody(body);
-    // Not at the next garbage collection, which does not know how much there is.
+    // Free the buffer now: the garbage collector does not account for its size.
     if (packed.bytes !== body) body.buffer.transfer(0);
     bytes += packed.bytes.length;
     if (bytes > LOG_BYTES_MAX) {
@@ -292,7 +292,7 @@ function pack(writer: DetachedWriter, entryBytes: number, onMore: () => void): P
   return bodies;
 }
 
-/** The database under two names, and temporary files. */
+/** The worker's file system: the database, named `READER` or `WRITER`, and temporary files. */
 class Files implements FileSystem {
   readonly exists = null;
   writer: DetachedWriter | null = null;
@@ -312,7 +312,7 @@ class Files implements FileSystem {
       this.vacuumed = new VacuumedFile(heap, this.#directory);
       return this.vacuumed;
     }
-    // No name, or a journal.
+    // An unnamed temporary file, or a journal.
     return new TemporaryFile(heap, this.#directory);
   }
 

@@ -7,72 +7,72 @@ import { formatFromNumber } from '../result/format.ts';
 import { createRowsWriter } from '../result/rows-writer.ts';
 import type { PackedBody } from './entry.ts';
 
-/** Work that was given up on the event loop's thread, or is known to take long. */
+/** A read that exceeded its budget on the main thread, or is known to take long. */
 export interface LongRead {
   readonly kind: 'read';
-  /** The state to read, which the owner keeps; null: the newest that is committed. */
+  /** The state to read, pinned by the main thread; null for the newest committed state. */
   readonly at: State | null;
   readonly work: Work;
   readonly from: Unfinished | null;
-  /** Limit of each statement, milliseconds. */
+  /** Time limit of each statement, in milliseconds. */
   readonly statementMs: number;
   readonly settings: number;
-  /** Where rows go before the result is complete (piece-channel.ts); null: nowhere. */
+  /** Channel for streaming rows (piece-channel.ts), or null to return them all at once. */
   readonly channel: SharedArrayBuffer | null;
 }
 
-/** The same for a write. It stands on the newest state, which the owner keeps as it is. */
+/** A long write. It runs on the newest state, which the main thread leaves unchanged meanwhile. */
 export interface LongWrite extends Omit<LongRead, 'kind' | 'at' | 'channel'> {
   readonly kind: 'write';
   readonly version: number;
   readonly pageCount: number;
-  /** Another one than that of the write before: states that it has seen may have been dropped. */
+  /** If this differs from the previous write's term, the worker's cached pages may be stale. */
   readonly term: number;
-  /** `now` is not before this. */
+  /** Lower bound for SQL's `now`. */
   readonly clockMs: number;
-  /** The database does not grow beyond it; 0: no limit. */
+  /** Maximum size of the database; 0 means no limit. */
   readonly maxBytes: number;
-  /** It goes on with the transaction that the write before it left open, and with its state. */
+  /** Whether this write continues the transaction that the previous write left open. */
   readonly continues: boolean;
-  /** The rows that it changes are wanted. */
+  /** Whether to record the changed rows. */
   readonly recordsRows: boolean;
 }
 
-/** A backup of a state that the owner keeps. */
+/** A backup of a state that the main thread keeps pinned. */
 export interface LongBackup {
   readonly kind: 'backup';
   readonly at: State;
   readonly content: BackupContent;
-  /** All of it goes there (piece-channel.ts). */
+  /** The channel that receives the whole backup (piece-channel.ts). */
   readonly channel: SharedArrayBuffer;
 }
 
-/** What came of a write. */
+/** The outcome of a write. */
 export interface Written {
   readonly results: Uint8Array;
-  /** Null when the request did not change them. */
+  /** The new packed settings, or null if the request did not change them. */
   readonly settings: number | null;
   /** Bodies of the entries that hold the changes, in order; empty when nothing changed. */
   readonly bodies: readonly PackedBody[];
-  /** The rows that were changed, in order; null: nobody wants them. */
+  /** The changed rows, in order, or null if they were not recorded. */
   readonly rows: readonly PackedBody[] | null;
-  /** Where the request has to go on once its changes are in the newest state; null: it is over. */
+  /** Where to resume the request after applying these changes, or null if it is finished. */
   readonly rest: Unfinished | null;
   /** While a transaction is open, its changes stay with the thread. */
   readonly transaction: TransactionState;
 }
 
-/** Where long work is done: on threads; in the simulator on the only one. */
+/** Runs long jobs on worker threads, or on the main thread in the simulator. */
 export interface LongWork {
-  /** Both give what ends the job early, with an error. */
+  /** `read` and `write` return a function that cancels the job, which then fails with an error. */
   read(job: LongRead, timeoutMs: number, settle: Settle<Uint8Array>): () => void;
   write(job: LongWrite, timeoutMs: number, settle: Settle<Written>): () => void;
-  /** Settles with what comes last. Gives what ends the backup early. */
+  /** Settles with the final piece. Returns a function that cancels the backup. */
   backup(job: LongBackup, settle: Settle<Uint8Array>): () => void;
   close(): Promise<void>;
 }
 
-/** What came of a write that a thread could not execute to its end: errors for what was left. */
+/** Builds the outcome of a write that a worker could not finish: the remaining statements fail. */
 export function failedWrite(job: LongWrite, { message }: Error): Written {
   const { work, from, continues } = job;
   const writer = createRowsWriter(formatFromNumber(work.format));
@@ -88,8 +88,8 @@ const BEGINS = /^\s*BEGIN\b/i;
 const ENDS = /\b(?:COMMIT|END|ROLLBACK)\b/i;
 
 /**
- * Whether a request is seen to leave a transaction open that it begins or `continues`, so that it
- * commits nothing. False says nothing: that shows when it is executed.
+ * Whether the SQL text shows that the request leaves a transaction open, and so commits nothing.
+ * False is inconclusive: only executing the request tells for certain.
  */
 export function leavesOpen({ work, continues }: Pick<LongWrite, 'work' | 'continues'>): boolean {
   const { statements } = work;

@@ -18,7 +18,7 @@ test('execute() changes nothing for readers before its entry is committed', () =
   assert.deepEqual([group.leader.value(COUNT), group.node(1).value(COUNT)], [1, 1]);
 });
 
-test('a write follows a long one whose entries are committed in part', () => {
+test('a write can follow a long write whose entries are partly committed', () => {
   const group = madeGroup();
   assert.equal(group.execute([LONG]), null);
   const { entries } = group.finish();
@@ -32,7 +32,7 @@ test('a write follows a long one whose entries are committed in part', () => {
   assert.equal(group.node(1).value(COUNT), 21);
 });
 
-test('an entry without changes drops what an earlier leader has left incomplete', () => {
+test('an empty entry discards the incomplete transaction of an earlier leader', () => {
   const group = madeGroup(3);
   group.execute([LONG]);
   const before = group.log.length;
@@ -46,7 +46,7 @@ test('an entry without changes drops what an earlier leader has left incomplete'
   group.compare();
 });
 
-test('persist() saves what is complete, and the rest of a transaction comes from the log', () => {
+test('persist() saves only complete transactions; the log supplies the rest', () => {
   const group = madeGroup();
   group.execute([LONG]);
   const before = group.log.length;
@@ -61,7 +61,7 @@ test('persist() saves what is complete, and the rest of a transaction comes from
   assert.equal(group.node(1).value(COUNT), 20);
 });
 
-test('follow() drops what a thread does, and what it gives then', () => {
+test('follow() abandons a running worker job and ignores its result', () => {
   const group = madeGroup();
   group.execute([LONG]);
   const finished: Finished[] = [];
@@ -78,7 +78,7 @@ test('follow() drops what a thread does, and what it gives then', () => {
   assert.equal(old.value(COUNT), 21);
 });
 
-test('a thread that fails gives errors for what is left, and its changes are dropped', () => {
+test('a worker failure fails the remaining statements and discards its changes', () => {
   const group = madeGroup();
   const said = ['INSERT INTO t (b) VALUES (1)', `${LONG}; ${LONG}`, 'SELECT 1'];
   assert.equal(group.execute(said), null);
@@ -94,14 +94,14 @@ test('a thread that fails gives errors for what is left, and its changes are dro
   assert.equal(group.leader.value(COUNT), 1);
 });
 
-test('PRAGMA foreign_keys holds for everybody once it is committed', () => {
+test('PRAGMA foreign_keys applies on all nodes once it is committed', () => {
   const group = madeGroup();
   const ask = (): unknown[] => group.nodes.map((node) => node.value('PRAGMA foreign_keys'));
   group.write(['PRAGMA foreign_keys = ON']);
   assert.deepEqual(ask(), [0, 0]);
   group.elect(group.node(1), group.committed);
   assert.deepEqual(ask(), [0, 0]);
-  // On the thread as well.
+  // The same holds for a request that runs on a worker thread.
   group.write(['PRAGMA foreign_keys = ON', LONG, 'CREATE TABLE u (t REFERENCES t)']);
   group.commit();
   assert.deepEqual(ask(), [1, 1]);
@@ -113,7 +113,7 @@ test('PRAGMA foreign_keys holds for everybody once it is committed', () => {
   group.compare();
 });
 
-test("execute() never lets 'now' run backward, whatever the calendar says", (t) => {
+test("execute() never lets 'now' run backward, even if the system clock does", (t) => {
   const group = madeGroup();
   const insert = "INSERT INTO t (b) VALUES (unixepoch('now', 'subsec'))";
   const { calendar } = clock;
@@ -128,7 +128,7 @@ test("execute() never lets 'now' run backward, whatever the calendar says", (t) 
   assert.equal(group.leader.value('SELECT group_concat(DISTINCT b) FROM t'), '2000000000.0');
 });
 
-test('apply() ends a node that meets an entry of a newer quorlite', () => {
+test('apply() stops the node on an entry from a newer quorlite', () => {
   for (const at of [0, 1, 2, 3]) {
     const group = madeGroup();
     const { fatal, machine } = group.node(1);
@@ -143,7 +143,7 @@ test('apply() ends a node that meets an entry of a newer quorlite', () => {
   }
 });
 
-test('a client finds nothing in the database but what clients have made', () => {
+test('the database contains only objects that clients have created', () => {
   const group = madeGroup();
   group.write([LONG]);
   group.commit();
@@ -160,7 +160,7 @@ test('a client finds nothing in the database but what clients have made', () => 
   assert.equal(group.leader.value('SELECT group_concat(name) FROM pragma_database_list'), 'main');
 });
 
-test('contentHash() is the same everywhere at an entry that holds its state', () => {
+test('contentHash() is the same on all nodes for a held state', () => {
   const group = madeGroup();
   const hash = (node: TestNode, index: number): string => {
     const hashes: string[] = [];
@@ -184,7 +184,7 @@ test('contentHash() is the same everywhere at an entry that holds its state', ()
   assert.equal(hash(group.leader, index + 1), 'not-ready');
 });
 
-/** Sends the next request of a transaction; gives its results and what has become of it. */
+/** Sends the next request of a transaction. Returns the transaction's state and the results. */
 function goOn(group: TestGroup, texts: readonly string[]): readonly [...unknown[]] {
   const { machine } = group.leader;
   assert.equal(
@@ -207,7 +207,7 @@ test('a transaction stays open between requests, and is in the log once it is co
   assert.deepEqual([group.log.length, group.leader.value(COUNT)], [length + 1, 2]);
 });
 
-test('what was changed before BEGIN in the same request is in the log before the rest runs', () => {
+test('changes before BEGIN enter the log before the rest of the request runs', () => {
   const group = madeGroup();
   const [first, ...others] = ['INSERT INTO t (b) VALUES (0)', LONG, 'BEGIN', 'DELETE FROM t'];
   const { machine } = group.leader;
@@ -226,7 +226,7 @@ test('what was changed before BEGIN in the same request is in the log before the
   assert.equal(group.leader.value(COUNT), 21);
 });
 
-test('a transaction ends without a trace when another node leads', () => {
+test('an open transaction is discarded when the leader changes', () => {
   const group = madeGroup();
   goOn(group, ['BEGIN', 'INSERT INTO t (b) VALUES (1)']);
   const [old] = group.nodes;
@@ -238,7 +238,7 @@ test('a transaction ends without a trace when another node leads', () => {
   assert.equal(group.leader.value(COUNT), 21);
 });
 
-test('a transaction finds what others have written since the last one on its thread', () => {
+test('a transaction sees writes made since the previous one on its thread', () => {
   const group = madeGroup();
   const insert = ['INSERT INTO t (b) VALUES (1)'];
   group.write(insert);
@@ -253,7 +253,7 @@ test('a transaction finds what others have written since the last one on its thr
   assert.equal(group.leader.value(COUNT), 5);
 });
 
-test('a transaction finds nothing of what was lost with an earlier term', () => {
+test('a transaction does not see changes that were lost with an earlier term', () => {
   const group = madeGroup();
   const { committed, leader } = group;
   goOn(group, ['BEGIN', 'CREATE TABLE lost (a)', 'CREATE INDEX i ON t (b)']);
@@ -268,7 +268,7 @@ test('a transaction finds nothing of what was lost with an earlier term', () => 
   assert.equal(group.leader.value('SELECT a FROM kept'), 1);
 });
 
-test('a thread that fails ends the transaction that it had', () => {
+test('a worker failure aborts its open transaction', () => {
   const group = madeGroup();
   goOn(group, ['BEGIN']);
   const { machine, work } = group.leader;
@@ -283,12 +283,12 @@ test('a thread that fails ends the transaction that it had', () => {
   assert.equal(group.leader.value(COUNT), 1);
 });
 
-test('a database does not grow beyond its limit, and can shrink there', () => {
+test('a database cannot grow beyond its limit, but can shrink when it is full', () => {
   const group = madeGroup();
   const room = { ...group.leader.limits, maxBytes: 65_536 };
   group.leader.limits = room;
   const fill = 'INSERT INTO t (b) SELECT randomblob(5000) FROM t';
-  const full = /^database or disk is full: it has reached its largest size; delete something/;
+  const full = /^database or disk is full: it has reached its size limit; delete something/;
   group.write(["INSERT INTO t (b) VALUES ('x')"]);
   const results = Array.from({ length: 6 }, () => group.write([fill])[0]);
   assert.match((results.at(-1) as { readonly error: string }).error, full);

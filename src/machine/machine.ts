@@ -40,53 +40,53 @@ import { type Says, Sequence } from './sequence.ts';
 import { closedBy, packSettings, withCloser } from './settings.ts';
 import type { SharedSqlite, SqliteFacts } from './shared-sqlite.ts';
 
-/** What a database is made of. */
+/** Options of `DatabaseMachine`. */
 export interface DatabaseMachineOptions {
-  /** Open, and closed with the machine. */
+  /** Must be open. Closing the machine closes it. */
   readonly main: MainFile;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly sqlite: SharedSqlite;
-  /** A temporary file for page versions that memory has no room for. */
+  /** A temporary file for page versions that do not fit in memory. */
   readonly spillPath: string;
   /** Memory for page versions. */
   readonly memoryBytes: number;
   readonly spillBytesMax: number;
-  /** Limit of one request that writes: the others wait meanwhile. */
+  /** Time limit of one write request; other writes wait while it runs. */
   readonly writeTimeoutMs: number;
-  /** Of this database, as they are now. */
+  /** Returns the current limits of this database. */
   readonly limits: () => DatabaseLimits;
   readonly makeLongWork: (versions: PageVersions) => LongWork;
 }
 
 /** How a command is executed. */
 export interface CommandTerms {
-  /** It may leave a transaction open. */
+  /** Whether the command may leave a transaction open. */
   readonly mayStayOpen: boolean;
-  /** Null: it is executed as often as it comes. */
+  /** The idempotency key. If null, every retry is executed again. */
   readonly key: RequestKey | null;
-  /** When it leaves, a transaction that would stay open is rolled back at once. */
+  /** If this client disconnects, a transaction that would stay open is rolled back at once. */
   readonly reader?: Reader | undefined;
 }
 
-/** A backup that is on its way. */
+/** A backup in progress. */
 export interface BegunBackup {
-  /** The newest entry that it has. */
+  /** Index of the newest entry that the backup includes. */
   readonly index: Index;
-  /** Ends it early. */
+  /** Cancels the backup. */
   readonly end: () => void;
 }
 
 const ALONE: CommandTerms = { mayStayOpen: false, key: null };
 
 /**
- * A SQLite database behind a replica: executes requests on the leader, applies what they changed
- * everywhere, and answers reads from the committed state.
+ * The replicated state machine of a SQLite database. It executes requests on the leader, applies
+ * their changes on every node, and answers reads from the committed state.
  */
 export class DatabaseMachine implements Machine {
   onFatal: (error: Error) => void = () => {};
   onDamaged: () => void = () => {};
-  /** The rows that were changed lately. */
+  /** The history of recently changed rows. */
   readonly changes: KeptChanges;
   readonly #options: DatabaseMachineOptions;
   readonly #versions: PageVersions;
@@ -101,10 +101,10 @@ export class DatabaseMachine implements Machine {
   /** Bodies of entries of a long command, which are not in the newest state yet. */
   #bodies: PackedBody[] = [];
   #holdsNext = false;
-  /** Its state is incomplete, or being replaced, or the disk has failed: nothing is saved. */
+  /** Blocks checkpoints while the state is incomplete or being replaced, or the disk has failed. */
   #isBroken = false;
   readonly #owed = new OwedAnswers();
-  /** Of the newest state, with what was executed since the last entry. */
+  /** Packed settings of the newest state, including changes since the last entry. */
   #settings: number;
 
   constructor(options: DatabaseMachineOptions) {
@@ -158,7 +158,7 @@ export class DatabaseMachine implements Machine {
     return this.#sequence.digestAt(this.#applied) ?? '';
   }
 
-  /** The digest after `index`; null when that is too long ago. */
+  /** Returns the digest after the entry `index`, or null if that entry is too old. */
   digestAt(index: Index): string | null {
     return this.#sequence.digestAt(index);
   }
@@ -172,12 +172,12 @@ export class DatabaseMachine implements Machine {
     return this.#versions.pageCount * PAGE_BYTES;
   }
 
-  // The leader's part.
+  // Methods used only on the leader.
 
   /**
-   * Executes a command on the newest state; null when that takes long, or goes on with an open
-   * transaction, and `finish` has to end it. Called by the replica through `Pending.run`. An error:
-   * its key says that it must not be executed.
+   * Executes a command on the newest state; the replica calls this through `Pending.run`. Returns
+   * null if `finish` must complete the command: it is long, or part of an open transaction. Returns
+   * an error if its idempotency key rules out execution, or the database has moved.
    */
   execute(
     work: Work,
@@ -189,7 +189,7 @@ export class DatabaseMachine implements Machine {
     if (this.closedBy !== 0) return moved();
     const request: ExecutedWork = { ...work, mode: 'write', mayStayOpen };
     if (!this.#long.isOpen) this.#abandon();
-    // What a thread executes is in the log as a whole: no part of it can be executed twice.
+    // A worker's changes are committed atomically, so a retry cannot repeat a part of them.
     const isWhole = key !== null && mayCommitParts(work);
     const continues = this.#long.isOpen;
     if (continues || isWhole || leavesOpen({ work: request, continues })) {
@@ -207,18 +207,18 @@ export class DatabaseMachine implements Machine {
       this.#long.give({ work: request, from: outcome, deadline, key, reader });
       return null;
     } catch (error) {
-      // What was executed before it is lost as well.
+      // Earlier changes that are not yet in an entry are lost as well.
       this.#fail(error);
       return NO_BYTES;
     }
   }
 
-  /** The group whose database takes the place of this one, so that no command is executed; or 0. */
+  /** The group whose database replaces this one, or 0. If set, commands are rejected. */
   get closedBy(): GroupId {
     return closedBy(this.#settings);
   }
 
-  /** Changes that from the next entry on, on any leader. Gives whether it is news. */
+  /** Sets `closedBy`; the next entry replicates it. Returns whether the value changed. */
   setClosedBy(by: GroupId): boolean {
     const isNews = by !== this.closedBy;
     this.#settings = withCloser(this.#settings, by);
@@ -249,7 +249,7 @@ export class DatabaseMachine implements Machine {
     const packed = this.#bodies.shift();
     try {
       if (packed === undefined) this.#versions.sealed(index);
-      // A thread of this process has packed it, so it is neither newer nor malformed.
+      // A worker of this process packed the body, so unpacking cannot fail.
       else this.#change(index, unpackBody(packed) as Uint8Array);
     } catch (error) {
       this.#fail(error);
@@ -262,7 +262,7 @@ export class DatabaseMachine implements Machine {
       const { results, rest, settings, transaction } = written;
       if (settings !== null) this.#settings = settings;
       const result = rest === null ? results : null;
-      // Without a result, what comes before a transaction is complete.
+      // `result` is null if only the statements before a transaction have finished.
       if (key !== null && transaction === 'none') this.#replies.add(key, result);
       done({ entries: this.#makeAll(written), result, transaction });
     });
@@ -284,7 +284,7 @@ export class DatabaseMachine implements Machine {
     this.#holdsNext = true;
   }
 
-  // Everybody's part.
+  // Methods used on every node.
 
   apply(entries: readonly Entry[], through: Index): boolean {
     try {
@@ -331,8 +331,8 @@ export class DatabaseMachine implements Machine {
   }
 
   /**
-   * Sends a backup of what is committed now to `channel`; `settle` gets the end of it. It fails
-   * when memory gets short before.
+   * Sends a backup of the committed state to `channel`; `settle` receives the final piece. The
+   * backup fails if memory pressure evicts that state first.
    *
    * @throws {QuorliteError} `overloaded`
    */
@@ -344,11 +344,11 @@ export class DatabaseMachine implements Machine {
     const job: LongBackup = { kind: 'backup', at: plainState(state), content, channel };
     const end = this.#longWork.backup(job, {
       resolve: (last) => {
-        // If it was lost before the thread has begun, only this object knows.
+        // The worker cannot detect that the state was evicted before it started.
         const { isHeld } = state;
         state.release();
         if (isHeld) settle.resolve(last);
-        else settle.reject(new QuorliteError('timeout', 'The state was not kept for the backup'));
+        else settle.reject(new QuorliteError('timeout', 'The state to back up was evicted'));
       },
       reject: (error) => {
         state.release();
@@ -385,17 +385,17 @@ export class DatabaseMachine implements Machine {
     return this.#versions.keep(share);
   }
 
-  /** Answers a request that only reads; gives what ends it. */
+  /** Runs a read-only request. Returns a function that cancels it. */
   query(query: Query, settle: Settle<Uint8Array>): () => void {
     return this.#queries.run(query, this.#sequence.complete.settings, settle);
   }
 
-  /** Whether none of `statements` changes anything; false when that cannot be told here. */
+  /** Whether all `statements` are read-only. Returns false if that cannot be determined. */
   onlyReads(statements: readonly Statement[], rights?: TableRights): boolean {
     return this.#sqlite.onlyReads(statements, rights);
   }
 
-  /** Reads `main.db`, and the whole state as it was at a held index, and hashes that. */
+  /** Verifies `main.db`, then hashes the whole state that was held at `index`. */
   contentHash(index: Index, settle: Settle<string>): void {
     this.#held.hash(index, ({ error, result }) => {
       if (error === null) settle.resolve(result);
@@ -410,7 +410,7 @@ export class DatabaseMachine implements Machine {
     const { main } = this.#options;
     this.#long.drop();
     await this.#longWork.close();
-    // `main.db` of a node that was stopped has everything; without space it is as it was.
+    // A final checkpoint brings `main.db` up to date. On a full disk the file stays unchanged.
     if (this.#versions.committed > (main.mark?.index ?? 0)) {
       await new Promise((resolve) => {
         this.persist(resolve);
@@ -423,7 +423,7 @@ export class DatabaseMachine implements Machine {
     this.#owed.close();
   }
 
-  /** What is stored with the state that is committed now. */
+  /** The digest and metadata to store with a checkpoint of the committed state. */
   get #facts(): StateFacts {
     return factsOf(this.#sequence.complete, this.#replies.kept);
   }
@@ -433,7 +433,7 @@ export class DatabaseMachine implements Machine {
     this.onFatal(failureOf(error));
   }
 
-  /** Whether `error` says that the database is damaged; then the replica is told. */
+  /** Returns whether `error` means that the database is damaged, and if so notifies the replica. */
   #isDamage(error: unknown): boolean {
     const { code, message: reason } = failureOf(error);
     if (code !== 'corrupt') return false;
@@ -442,7 +442,7 @@ export class DatabaseMachine implements Machine {
     return true;
   }
 
-  /** Never back, even when the calendar is set back: `now` must not run backward in the log. */
+  /** Wall-clock time that never decreases: SQL's `now` must not run backward in the log. */
   #calendar(): number {
     return Math.max(Math.floor(this.#options.clock.calendar()), this.#sequence.tip.clockMs);
   }
@@ -459,14 +459,14 @@ export class DatabaseMachine implements Machine {
 
   #make(body: PackedBody, says: Pick<Says, 'begins' | 'ends' | 'holds' | 'rows'>): Uint8Array {
     const clockMs = this.#calendar();
-    // They are true once the whole transaction is.
+    // Replies are valid only once the whole transaction commits, so its last entry carries them.
     const replies = says.ends ? this.#replies.take() : NO_REPLIES;
     return this.#sequence.make(body, { ...says, clockMs, settings: this.#settings, replies });
   }
 
   /** The entries of a command that a thread has executed. */
   *#makeAll(written: Pick<Written, 'bodies' | 'rows'>): Iterable<Uint8Array> {
-    // What is in the log is not kept here as well.
+    // Pop each body as it enters the log, so that this list does not retain it.
     const bodies = written.bodies.toReversed();
     const pieces = written.rows?.toReversed() ?? [];
     const length = Math.max(bodies.length, pieces.length, this.hasChanges ? 1 : 0);
@@ -478,7 +478,7 @@ export class DatabaseMachine implements Machine {
     }
   }
 
-  /** Changes the newest state behind the back of the writer's connection. */
+  /** Applies `body` to the newest state. Closes the write connection, whose cache becomes stale. */
   #change(index: Index, body: Uint8Array): void {
     if (body.length === 0) return;
     this.#sqlite.closeWriter();

@@ -5,12 +5,11 @@ import { FIRST_STATE, type State } from './sequence.ts';
 import { closedBy, settingsByte, withCloser } from './settings.ts';
 
 /*
- * What a checkpoint says of the sequence, besides index and digest: u53 clock, u8 settings, u53 the
- * group that has closed the database (if the settings have a 4), and the replies that are kept
- * (kept-replies.ts).
+ * The metadata that a checkpoint stores besides index and digest: u53 clock, u8 settings, u53 group
+ * that closed the database (if settings bit 4 is set), and the kept replies (kept-replies.ts).
  */
 
-/** What is stored with a checkpoint of the state. */
+/** Encodes the digest and metadata to store with a checkpoint. */
 export function factsOf({ digest, clockMs, settings }: State, replies: KeptReplies): StateFacts {
   const kept = replies.encode();
   const writer = new ByteWriter(kept.length + 24).u53(clockMs).u8(settingsByte(settings));
@@ -18,7 +17,7 @@ export function factsOf({ digest, clockMs, settings }: State, replies: KeptRepli
   return { digest: Buffer.from(digest, 'hex'), metadata: writer.raw(kept).view() };
 }
 
-/** Where the sequence goes on after a checkpoint; null: there is none, it starts. */
+/** Decodes the state stored with a checkpoint. Returns the initial state if `mark` is null. */
 export function stateOf(mark: StateMark | null): {
   readonly start: State;
   readonly replies: KeptReplies;

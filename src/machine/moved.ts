@@ -1,6 +1,6 @@
 import { QuorliteError } from '../base/errors.ts';
 
-/** The answer of a closed database. The newest catalog says which one replaces it. */
+/** The error returned by a database that was replaced. The newest catalog names its successor. */
 export function moved(): QuorliteError {
-  return new QuorliteError('moved', 'another database takes the place of this one: try again');
+  return new QuorliteError('moved', 'this database is being replaced: try again');
 }

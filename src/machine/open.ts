@@ -11,14 +11,14 @@ import { ThreadedWork } from './threaded-work.ts';
 /** Memory for page versions: pages that changed since the last checkpoint, and a cache. */
 const PAGE_MEMORY_BYTES = 67_108_864;
 
-/** What old readers may keep on the disk before the oldest one loses its state. */
+/** Disk space for page versions that old readers need. Beyond it, the oldest reader fails. */
 const SPILL_BYTES_MAX = 4_294_967_296;
 
 /** How a database is opened. */
 export interface OpenDatabaseOptions {
-  /** Of the database alone; it is there. */
+  /** An existing directory used only by this database. */
   readonly directory: string;
-  /** This process has closed it before. */
+  /** Whether this process closed the database earlier, so that there is no crash to clean up. */
   readonly isSettled: boolean;
   readonly disk: Disk;
   readonly clock: Clock;
@@ -32,7 +32,7 @@ export interface OpenDatabaseOptions {
 }
 
 /**
- * Opens the database in a directory, or makes one there.
+ * Opens the database in a directory, or creates one there.
  *
  * @throws {QuorliteError} `wrong-version`, `disk`
  */
@@ -46,7 +46,7 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<Databa
     });
   });
   if (main.problem !== null) {
-    logger.warn?.('The database has to come from another node', { reason: main.problem });
+    logger.warn?.('The database must be restored from another node', { reason: main.problem });
   }
   return new DatabaseMachine({
     main,

@@ -1,8 +1,8 @@
-/** Answers to calls that are under way: each comes once, at last when the machine closes. */
+/** Pending callbacks. Each is called exactly once, at the latest when the machine closes. */
 export class OwedAnswers {
   readonly #answers = new Set<() => void>();
 
-  /** Gives what calls `done` with an outcome; `close` calls it with `otherwise` if nobody has. */
+  /** Wraps `done` so that it runs once. If still pending, `close` calls it with `otherwise()`. */
   add<T>(done: (outcome: T) => void, otherwise: () => T): (outcome: T) => void {
     const tell = (outcome: T): void => {
       if (this.#answers.delete(answer)) done(outcome);

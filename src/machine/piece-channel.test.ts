@@ -6,7 +6,7 @@ import { makeChannel, receivePieces, sendPiece } from './piece-channel.ts';
 
 const LENGTHS = [1, 1000, 262_144, 1_000_000, 5, 600_000];
 
-/** Sends a piece of each length, and tells how many were taken by then. */
+/** Worker code that sends one piece of each length. */
 const SENDER = `
   const { parentPort, workerData } = require('node:worker_threads');
   import(workerData.module).then(({ sendPiece }) => {
@@ -16,7 +16,7 @@ const SENDER = `
     parentPort.postMessage(new Uint8Array([0]));
   });`;
 
-test('receivePieces() gives every piece whole, in order, and the last one', async (t) => {
+test('receivePieces() returns every piece whole, in order, and the last one', async (t) => {
   const channel = makeChannel();
   const module = new URL('piece-channel.ts', import.meta.url).href;
   const workerData = { channel, lengths: LENGTHS, module };
@@ -46,7 +46,7 @@ test('a failure waits until the reader asks for the next piece', async () => {
   sendPiece(channel, Uint8Array.of(7));
   assert.deepEqual((await pieces.next()).value, Uint8Array.of(7));
   last.reject(new Error('the node has stopped'));
-  // Long enough for Node to find that nobody handles it.
+  // Wait long enough for Node to detect an unhandled rejection.
   await new Promise(setImmediate);
   await assert.rejects(pieces.next(), /the node has stopped/);
 });

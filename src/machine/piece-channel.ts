@@ -1,14 +1,14 @@
 /**
- * A result on its way from a thread, piece by piece, through memory that both have: however long it
- * is, no more than two pieces exist. The thread waits while the one before is not taken.
+ * Streams a result from a worker thread through shared memory. At most two pieces exist at a time,
+ * because the worker blocks until the previous piece has been received.
  */
 
 import { NO_BYTES } from '../base/bytes.ts';
 
-/** Larger pieces go through in parts. */
+/** Larger pieces are split into parts of this size. */
 const PART_BYTES_MAX = 262_144;
 
-/** Places in the first words: whether there is a part, its bytes, and how many follow it. */
+/** Header words: whether a part is ready, its length, and the bytes of the piece that remain. */
 const STATE = 0;
 const LENGTH = 1;
 const REST = 2;
@@ -17,12 +17,12 @@ const HEAD_BYTES = 16;
 const EMPTY = 0;
 const FULL = 1;
 
-/** Memory for one result. */
+/** Allocates the shared memory for streaming one result. */
 export function makeChannel(): SharedArrayBuffer {
   return new SharedArrayBuffer(HEAD_BYTES + PART_BYTES_MAX);
 }
 
-/** Hands a piece over; waits as long as the one before is not taken. Not on the main thread. */
+/** Sends a piece, blocking until the previous one is received. For worker threads only. */
 export function sendPiece(channel: SharedArrayBuffer, piece: Uint8Array): void {
   const head = new Int32Array(channel, 0, HEAD_BYTES / 4);
   const part = new Uint8Array(channel, HEAD_BYTES);
@@ -37,7 +37,7 @@ export function sendPiece(channel: SharedArrayBuffer, piece: Uint8Array): void {
   }
 }
 
-/** The pieces that a thread sends until `last` is there, and that. */
+/** Yields the pieces that a worker sends, followed by the value of `last`. */
 export async function* receivePieces(
   channel: SharedArrayBuffer,
   last: Promise<Uint8Array>,
@@ -48,7 +48,7 @@ export async function* receivePieces(
   const ended = last.then((piece) => {
     end = piece;
   });
-  // It may fail while the reader is busy, and is told when it asks again.
+  // Avoid an unhandled rejection: a busy consumer gets the error on its next read.
   ended.catch(() => {});
   let piece: Uint8Array = NO_BYTES;
   let length = 0;
@@ -66,7 +66,7 @@ export async function* receivePieces(
       const change = Atomics.waitAsync(head, STATE, EMPTY);
       if (change.async) await Promise.race([change.value, ended]);
     } else {
-      // Nobody waits for a change any more.
+      // Resolve any `waitAsync` that is still pending.
       Atomics.notify(head, STATE);
       yield end;
       return;

@@ -13,23 +13,23 @@ export type { KeptState } from '../pages/readers.ts';
 /** A request that only reads. */
 export interface Query {
   readonly work: Work;
-  /** Limit of one statement; 0: none but that of the request. */
+  /** Time limit of one statement; 0 means that only the request's limit applies. */
   readonly statementTimeoutMs: number;
   readonly timeoutMs: number;
-  /** The state to read, from `DatabaseMachine.keep`; missing: the newest that is committed. */
+  /** The state to read, from `DatabaseMachine.keep`. Default: the newest committed state. */
   readonly at?: KeptState | null;
-  /** Where rows may go before the result is complete; what is left then is the result. */
+  /** Channel for streaming rows. If set, the result contains only the final piece. */
   readonly channel?: SharedArrayBuffer | undefined;
 }
 
-/** Answers requests that only read from the newest committed state: small ones here and now. */
+/** Runs read-only requests on committed state: short ones on this thread, long ones on workers. */
 export class Queries {
   readonly #sqlite: LocalSqlite;
   readonly #longWork: LongWork;
   readonly #limits: () => DatabaseLimits;
   readonly #onFailure: (error: QuorliteError) => void;
 
-  /** `onFailure` is told of storage that failed. */
+  /** `onFailure` is called when a read fails on a worker thread. */
   constructor(options: {
     readonly sqlite: LocalSqlite;
     readonly longWork: LongWork;
@@ -42,7 +42,7 @@ export class Queries {
     this.#onFailure = options.onFailure;
   }
 
-  /** Runs `query` with the packed settings of the database. Gives what ends it early. */
+  /** Runs `query` with the database's packed settings. Returns a function that cancels it. */
   run(query: Query, settings: number, settle: Settle<Uint8Array>): () => void {
     const { at = null, channel = null, timeoutMs, statementTimeoutMs } = query;
     const work = { ...query.work, mode: 'read' } as const;
@@ -87,10 +87,10 @@ export class Queries {
 }
 
 function notKept(): QuorliteError {
-  const reason = 'memory got short, and the state that it reads is no longer kept';
-  return new QuorliteError('transaction-ended', `Cannot go on with the transaction: ${reason}`);
+  const reason = 'its snapshot was discarded because memory ran low';
+  return new QuorliteError('transaction-ended', `Cannot continue the transaction: ${reason}`);
 }
 
 function nothing(): void {
-  // The read is answered.
+  // The read has finished, so there is nothing to cancel.
 }

@@ -5,17 +5,17 @@ const COUNT = 16_384;
 
 const DIGEST_BYTES = 16;
 
-/** Most databases have few entries while they are awake. */
+/** Initial buffer size. Most databases receive few entries while they are open. */
 const FIRST_BYTES = 1024;
 
-/** The digests after the last entries, to compare nodes by. */
+/** The digests after the most recent entries, used to compare nodes. */
 export class RecentDigests {
-  /** By the number of the entry modulo `COUNT`; filled as far as there were entries. */
+  /** Ring buffer of up to `COUNT` log indexes, parallel to `#digests`. */
   readonly #indexes: number[] = [];
   #digests = Buffer.alloc(FIRST_BYTES);
   #next = 0;
 
-  /** Remembers the digest after `index`, which is greater than all before. */
+  /** Remembers the digest after `index`, which must be greater than all earlier indexes. */
   add(index: Index, digest: string): void {
     const at = this.#next++ % COUNT;
     this.#indexes[at] = index;
@@ -25,7 +25,7 @@ export class RecentDigests {
   }
 
   /**
-   * The digest after `index`, hexadecimal; null when that is too long ago. Entries without changes
+   * The digest after `index`, hexadecimal; null when that entry is too old. Entries without changes
    * (a membership, a new leader's first one) have no digest of their own.
    */
   at(index: Index): string | null {

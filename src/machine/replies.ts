@@ -3,56 +3,56 @@ import type { RequestKey } from '../command/request-key.ts';
 import type { Index } from '../raft/entry.ts';
 import { keep, type KeptReplies, type KeptReply, repeated } from './kept-replies.ts';
 
-/** Replies to requests with a key: those that are kept, and those of a leader that are to be. */
+/** Replies to requests with an idempotency key: committed ones, and the leader's pending ones. */
 export class Replies {
   readonly #kept: KeptReplies;
-  /** Of requests that were executed here, and whose entry is not committed. */
+  /** Replies to requests that this node executed and whose entry is not committed yet. */
   readonly #ahead = new Map<string, KeptReply>();
-  /** Those that no entry has yet. */
+  /** Replies that are not part of an entry yet. */
   #since: KeptReply[] = [];
 
   constructor(kept: KeptReplies) {
     this.#kept = kept;
   }
 
-  /** As far as entries are committed. */
+  /** The replies of committed entries. */
   get kept(): KeptReplies {
     return this.#kept;
   }
 
-  /** Whether the next entry has some. */
+  /** Whether there are replies for the next entry. */
   get hasNew(): boolean {
     return this.#since.length > 0;
   }
 
-  /** What a request gets that was executed before; null: it was not. */
+  /** Returns the reply or error for a repeated request, or null if the request is new. */
   find(key: RequestKey): Uint8Array | QuorliteError | null {
     const reply = this.#ahead.get(idOf(key));
     return reply === undefined ? this.#kept.find(key) : repeated(reply, key);
   }
 
-  /** A request was executed on the newest state; null: its reply cannot be kept. */
+  /** Records an executed request. `results` is null if its reply cannot be kept. */
   add(key: RequestKey, results: Uint8Array | null): void {
     const reply = keep(key, results);
     this.#ahead.set(idOf(key), reply);
     this.#since.push(reply);
   }
 
-  /** Those for the next entry. */
+  /** Removes and returns the replies for the next entry. */
   take(): readonly KeptReply[] {
     const taken = this.#since;
     if (taken.length > 0) this.#since = [];
     return taken;
   }
 
-  /** The entry that has them is committed. */
+  /** Stores the replies of a committed entry. */
   commit(index: Index, replies: readonly KeptReply[]): void {
     if (replies.length === 0) return;
     this.#kept.add(index, replies);
     for (const { key } of replies) this.#ahead.delete(idOf(key));
   }
 
-  /** Forgets what is not committed. */
+  /** Discards all uncommitted replies. */
   drop(): void {
     this.#ahead.clear();
     this.#since = [];

@@ -1,7 +1,7 @@
 import type { Work } from '../command/command.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../result/format.ts';
 
-/** Ends a transaction that its client has left. */
+/** Rolls back a transaction that its client has abandoned. */
 export const ROLLBACK: Work = {
   statements: [{ sql: 'ROLLBACK', positional: [], named: [] }],
   transaction: false,

@@ -22,7 +22,7 @@ function append(leader: Sequence, index: number, says: Partial<typeof SAYS> = {}
   return { index, term: 1, kind: 'normal', data };
 }
 
-test('take() gives followers the changes, and leaves both with the same digests', () => {
+test('take() returns the changes on a follower, whose digests then match the leader', () => {
   const [leader, follower] = [new Sequence(FIRST_STATE), new Sequence(FIRST_STATE)];
   for (const entry of [append(leader, 2), append(leader, 5)]) {
     assert.equal(leader.take(entry).body, null);
@@ -35,11 +35,11 @@ test('take() gives followers the changes, and leaves both with the same digests'
   assert.equal(follower.complete.digest, leader.complete.digest);
 });
 
-test('take() refuses an entry that stands on another state, and one of a newer format', () => {
+test('take() rejects an entry with a different base state or a newer format', () => {
   const leader = new Sequence(FIRST_STATE);
   const [first, second] = [append(leader, 1), append(leader, 2)];
   const follower = new Sequence(FIRST_STATE);
-  assert.throws(() => follower.take(second), /diverged|stands on state [0-9a-f]{32}, this node/);
+  assert.throws(() => follower.take(second), /diverged|expects state [0-9a-f]{32}, this node/);
   const data = Uint8Array.from(first.data);
   data[0] = 9;
   assert.throws(() => follower.take({ ...first, data }), /newer quorlite/);
@@ -48,7 +48,7 @@ test('take() refuses an entry that stands on another state, and one of a newer f
   follower.take(second);
 });
 
-test('take() tells when what an earlier leader began has to be dropped', () => {
+test('take() reports when an incomplete transaction must be discarded', () => {
   const [leader, follower] = [new Sequence(FIRST_STATE), new Sequence(FIRST_STATE)];
   const parts = [
     append(leader, 1, { ends: false }),

@@ -13,18 +13,18 @@ import {
 } from './entry.ts';
 import { RecentDigests } from './recent-digests.ts';
 
-/** The state after an entry, as far as pages do not tell it. */
+/** The state after an entry, apart from the database pages. */
 export interface State {
   readonly index: Index;
   readonly digest: string;
-  /** The newest clock of all entries: `now` must not run backward with a new leader. */
+  /** The latest timestamp of any entry: SQL's `now` must not run backward under a new leader. */
   readonly clockMs: number;
   readonly settings: number;
-  /** Whether the transaction of the entry was complete with it. */
+  /** Whether the entry was the last of its transaction. */
   readonly ends: boolean;
 }
 
-/** What an entry made here says of itself. */
+/** The header fields that the caller supplies for a new entry. */
 export type Says = Omit<EntryHeader, 'base'>;
 
 /** An entry that this node made; its index is known when it is in the log. */
@@ -33,17 +33,17 @@ interface Own extends State, Pick<Says, 'holds' | 'replies' | 'rows'> {
   readonly isChange: boolean;
 }
 
-/** What is to be done about a committed entry. */
+/** Describes how to apply a committed entry. */
 export interface Step extends Pick<Says, 'clockMs' | 'ends' | 'holds' | 'replies' | 'rows'> {
-  /** It changes the database. */
+  /** Whether the entry changes the database. */
   readonly isChange: boolean;
   /** Changes to apply; null when the newest state has them already. */
   readonly body: Uint8Array | null;
-  /** An earlier transaction will never be complete: what there is of it has to be dropped first. */
+  /** Whether the changes of an earlier, incomplete transaction must be discarded first. */
   readonly drops: boolean;
 }
 
-/** Before the first entry. */
+/** The state before the first entry. */
 export const FIRST_STATE: State = {
   index: 0,
   digest: FIRST_DIGEST,
@@ -53,17 +53,17 @@ export const FIRST_STATE: State = {
 };
 
 /**
- * Where this node is in the sequence of entries: what is committed, what the leader has made on top
- * of that, and the digests that prove that every node has the same.
+ * Tracks this node's position in the log: the committed entries, the leader's uncommitted entries,
+ * and the digests that prove that all nodes applied the same entries.
  */
 export class Sequence {
-  /** After the last committed entry. */
+  /** The state after the last committed entry. */
   #last: State;
-  /** After the last entry with which a transaction was complete. */
+  /** The state after the last entry that completed a transaction. */
   #complete: State;
-  /** After the newest entry, committed or not. */
+  /** The state after the newest entry, committed or not. */
   #tip: State;
-  /** Made here and not committed, oldest first; so many of them are in the log. */
+  /** Uncommitted entries created here, oldest first. The first `#addedCount` are in the log. */
   #own: Own[] = [];
   #addedCount = 0;
   readonly #recent = new RecentDigests();
@@ -87,24 +87,24 @@ export class Sequence {
     return this.#tip;
   }
 
-  /** The newest entry is in the middle of a transaction. */
+  /** Whether the newest entry is in the middle of a transaction. */
   get isOpen(): boolean {
     return !this.#tip.ends;
   }
 
-  /** What an earlier leader left incomplete will stay so: nothing of it counts. */
+  /** Abandons the transaction that an earlier leader left incomplete. */
   abandon(): void {
     this.#last = { ...this.#last, ends: true };
     this.#complete = this.#last;
     this.#tip = this.#last;
   }
 
-  /** The digest after `index`, hexadecimal; null when that is too long ago. */
+  /** The digest after `index`, hexadecimal; null when that entry is too old. */
   digestAt(index: Index): string | null {
     return this.#recent.at(index);
   }
 
-  /** Makes the next entry, which stands on the newest one. `added` must follow. */
+  /** Creates the next entry on top of the newest one. The caller must then call `added`. */
   make(body: PackedBody, says: Says): Uint8Array {
     const data = encodeEntry({ ...says, base: this.#tip.digest }, body);
     const isChange = body.bytes.length > 0;
@@ -114,14 +114,14 @@ export class Sequence {
     return data;
   }
 
-  /** The oldest entry that was made is in the log at `index`. */
+  /** Records the log index of the oldest entry from `make` that has none yet. */
   added(index: Index): void {
     const own = this.#own[this.#addedCount++];
     assert(own !== undefined, () => `Entry ${index} was added before it was made`);
     own.index = index;
   }
 
-  /** Forgets what was made here and is not committed. */
+  /** Discards the uncommitted entries that this node created. */
   follow(): void {
     this.#own = [];
     this.#addedCount = 0;
@@ -129,10 +129,10 @@ export class Sequence {
   }
 
   /**
-   * Takes a committed entry.
+   * Advances past a committed entry, and returns how to apply it.
    *
-   * @throws {QuorliteError} `diverged` when it stands on another state than this one;
-   *   `wrong-version` when only a newer quorlite knows what it means
+   * @throws {QuorliteError} `diverged` if the entry is based on a different state; `wrong-version`
+   *   if it needs a newer quorlite
    */
   take({ index, data }: Entry): Step {
     const own = this.#own.shift();
@@ -161,7 +161,7 @@ export class Sequence {
     const { digest, index: own } = this.#last;
     return new QuorliteError(
       'diverged',
-      `Cannot apply entry ${index}: it stands on state ${base}, this node has ` +
+      `Cannot apply entry ${index}: it expects state ${base}, this node has ` +
         `${digest} at ${own}. This must not happen: please report it. Compare the ` +
         'other nodes with `quorlite verify`, then start this one with an empty data directory',
     );

@@ -4,10 +4,10 @@ import type { Settings } from '../execute/work.ts';
 const FOREIGN_KEYS = 1;
 const RECURSIVE_TRIGGERS = 2;
 
-/** The rest of the number, divided by this, is the group that has closed the database, or 0. */
+/** The packed settings divided by this are the group that closed the database, or 0. */
 const CLOSED_BY = 4;
 
-/** Settings of a database as a number, when no other one takes its place. */
+/** Packs the settings into a number, with `closedBy` set to 0. */
 export function packSettings({ foreignKeys, recursiveTriggers }: Settings): number {
   return (foreignKeys ? FOREIGN_KEYS : 0) | (recursiveTriggers ? RECURSIVE_TRIGGERS : 0);
 }
@@ -20,17 +20,17 @@ export function unpackSettings(packed: number): Settings {
   };
 }
 
-/** Who has closed a database: no request that may write is executed. 0: nobody has. */
+/** Returns the group that closed the database for writes, or 0 if it is open. */
 export function closedBy(packed: number): GroupId {
   return Math.floor(packed / CLOSED_BY);
 }
 
-/** The same settings, closed by `group`; 0: it is open. */
+/** Returns the settings marked as closed by `group`, or as open if `group` is 0. */
 export function withCloser(packed: number, group: GroupId): number {
   return (packed % CLOSED_BY) + CLOSED_BY * group;
 }
 
-/** The byte that entries and checkpoints have; `closedBy` follows elsewhere, if it is not 0. */
+/** The settings byte of entries and checkpoints. A nonzero `closedBy` is stored separately. */
 export function settingsByte(packed: number): number {
   return withCloser(packed, closedBy(packed) === 0 ? 0 : 1);
 }

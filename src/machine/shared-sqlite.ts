@@ -9,47 +9,47 @@ import { OverBudget } from '../execute/watch.ts';
 import type { FunctionsFile } from '../functions/declare.ts';
 import type { ConnectionOwner, Connections } from './lazy-runner.ts';
 
-/** Memory of SQLite for small work. What needs more goes on on a thread, which has its own. */
+/** SQLite's heap limit on the main thread. Requests that need more continue on a worker. */
 const HEAP_BYTES_MAX = 67_108_864;
 
 /** Connections that stay open; each keeps up to 2 MB of pages. */
 const CONNECTIONS_MAX = 24;
 
-/** Makes the file behind a connection. */
+/** Creates the virtual file of a connection. */
 type OpenFile = (heap: Heap) => VirtualFile;
 
-/** What SQLite on this thread is made with. */
+/** Options of `SharedSqlite`. */
 export interface SharedSqliteOptions {
-  /** Functions of the user's own, which threads run. */
+  /** User-defined SQL functions. They run only on worker threads. */
   readonly functions?: FunctionsFile | null;
-  /** The machine's randomness when missing. */
+  /** Source of random bytes. Default: the operating system's. */
   readonly random?: ((into: Uint8Array) => void) | undefined;
 }
 
-/** What SQLite says of itself. */
+/** Information about the SQLite build. */
 export interface SqliteFacts {
   readonly version: string;
   readonly compileOptions: readonly string[];
-  /** Functions of the user's own. */
+  /** Names of the user-defined functions. */
   readonly functionNames: readonly string[];
 }
 
 /** SQLite on the thread of the event loop: one instance for all databases of the process. */
 export class SharedSqlite {
-  /** Milliseconds since 1970, for `now`; of the database that runs a request. */
+  /** The clock of the database that is running a request, in milliseconds since 1970. */
   calendar: () => number = () => 0;
-  /** Functions of the user's own; null: there are none. */
+  /** The user-defined functions, or null if there are none. */
   readonly functions: FunctionsFile | null;
-  /** How often SQLite wanted to call one of them here. */
+  /** Counts attempts to call a user-defined function on this thread. */
   functionCalls = 0;
   readonly #sqlite: Sqlite;
   readonly #files = new Map<string, OpenFile>();
   #names = 0;
-  /** Those with an open connection; who used it last comes last. */
+  /** Owners of open connections, least recently used first. */
   readonly #owners = new Set<ConnectionOwner>();
 
   constructor({ functions = null, random }: SharedSqliteOptions = {}) {
-    // Nothing can interrupt them: a thread has to do what calls one.
+    // User-defined functions cannot be interrupted, so a call moves the request to a worker.
     const leave = (): never => {
       this.functionCalls++;
       throw new OverBudget();
@@ -66,7 +66,7 @@ export class SharedSqlite {
     });
   }
 
-  /** Connections to a file. When there are too many, those are closed that were used long ago. */
+  /** Provides connections to a file. Beyond the limit, the least recently used one is closed. */
   connectionsTo(openFile: OpenFile, options: OpenOptions): Connections {
     return {
       open: (owner) => this.#open(owner, openFile, options),
@@ -100,7 +100,7 @@ export class SharedSqlite {
     }
   }
 
-  /** The first column of what `sql`, which needs no database, gives. */
+  /** Runs `sql` on an empty database, and returns the first column of each row. */
   #ask(sql: string): string[] {
     const connection = this.#sqlite.open(':memory:', { readOnly: false });
     const { statement } = connection.prepare(sql);
@@ -120,7 +120,7 @@ export class SharedSqlite {
   }
 }
 
-/** SQLite opens a file once, while its connection is opened. */
+/** A database file is registered only while its connection is being opened. */
 class SharedFiles implements FileSystem {
   readonly exists = null;
   readonly #files: ReadonlyMap<string, OpenFile>;

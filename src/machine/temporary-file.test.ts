@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { temporaryDirectory } from '../pages/state.suite.ts';
 import { TemporaryFile } from './temporary-file.ts';
 
-test('TemporaryFile keeps what is written, and leaves no name behind', () => {
+test('TemporaryFile reads back its writes, and leaves no file behind', () => {
   const directory = temporaryDirectory();
   const bytes = Buffer.from('0123456789          ');
   const memory = new WebAssembly.Memory({ initial: 0 });
@@ -16,7 +16,7 @@ test('TemporaryFile keeps what is written, and leaves no name behind', () => {
     return bytes.toString('latin1', 10, 10 + count);
   };
   assert.deepEqual([look(0, 5), file.size()], ['', 0]);
-  // In memory, where it ends, and beyond.
+  // Offsets within the in-memory part, across its end, and beyond it.
   for (const at of [3, 32_761, 32_764, 40_000]) {
     file.write(0, 10, at);
     const seen = [look(at, 5), look(at + 7, 9), look(at + 10, 1), file.size()];

@@ -4,20 +4,20 @@ import { SpillFile } from '../pages/spill-file.ts';
 let count = 0;
 
 /**
- * So much of a file is in memory: enough for the journal of a small transaction, which would take
- * less time than to make its file.
+ * The first bytes of a file stay in memory. That is enough for the journal of a small transaction,
+ * where creating a file would take longer than the transaction itself.
  */
 const MEMORY_BYTES = 32_768;
 
-/** A file for sorts, temporary tables and journals of long work. Nothing of it can stay behind. */
+/** A worker's file for sorts, temporary tables and journals. It never outlives the process. */
 export class TemporaryFile implements VirtualFile {
   readonly #heap: Heap;
   readonly #start: Buffer = Buffer.alloc(MEMORY_BYTES);
-  /** What comes after `#start`. */
+  /** Holds the bytes that do not fit in `#start`. */
   readonly #file: SpillFile;
   #size = 0;
 
-  /** The first write beyond the memory makes it in `directory`. */
+  /** The file is created in `directory` by the first write beyond `MEMORY_BYTES`. */
   constructor(heap: Heap, directory: string) {
     this.#heap = heap;
     this.#file = new SpillFile(`${directory}/temporary-${process.pid}-${count++}`);
@@ -69,7 +69,7 @@ export class TemporaryFile implements VirtualFile {
     this.#file.close();
   }
 
-  // Nothing to do: nobody else has it, and it need not survive.
+  // Nothing to do: the file is private and need not survive a crash.
   sync(): void {}
   unlock(): void {}
   committed(): void {}

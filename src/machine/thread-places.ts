@@ -1,25 +1,25 @@
 /**
- * Room for the threads of a process, whichever database they work for. When all are taken, one that
- * has nothing to do ends for one that has.
+ * Limits the worker threads of a process, across all databases. When all slots are taken, an idle
+ * thread is stopped so that a new one can start.
  */
 export class ThreadPlaces {
   readonly #max: number;
   #taken = 0;
-  /** What ends threads without a job; those that are idle for longest first. */
+  /** Idle threads and the functions that stop them, longest idle first. */
   readonly #idle = new Map<object, () => void>();
-  /** What looks for room again. */
+  /** Callbacks to call when a slot becomes free. */
   readonly #waiting = new Set<() => void>();
 
   constructor(max: number) {
     this.#max = max;
   }
 
-  /** Threads that there are. */
+  /** The current number of threads. */
   get taken(): number {
     return this.#taken;
   }
 
-  /** Takes a place for a new thread. False: there is none now, and `again` is called later. */
+  /** Takes a slot for a new thread. If none is free, returns false and calls `again` later. */
   take(again: () => void): boolean {
     if (this.#taken < this.#max) {
       this.#taken++;
@@ -34,7 +34,7 @@ export class ThreadPlaces {
     return false;
   }
 
-  /** A thread has ended. */
+  /** Frees the slot of a thread that has stopped. */
   free(): void {
     this.#taken--;
     const waiting = [...this.#waiting];
@@ -42,12 +42,12 @@ export class ThreadPlaces {
     for (const again of waiting) again();
   }
 
-  /** `thread` has nothing to do, and `end` ends it. */
+  /** Marks `thread` as idle. `end` is called to stop it if its slot is needed. */
   rests(thread: object, end: () => void): void {
     this.#idle.set(thread, end);
   }
 
-  /** It works again, or has ended. */
+  /** Marks `thread` as no longer idle: it has a job, or has stopped. */
   works(thread: object): void {
     this.#idle.delete(thread);
   }

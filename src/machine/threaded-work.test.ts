@@ -12,7 +12,7 @@ import { ThreadedWork } from './threaded-work.ts';
 
 const ENDLESS = 'WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n)';
 
-/** A machine with threads. Their time is real, that of those who wait for them is not. */
+/** Creates a node with real workers. They use real time; the main thread uses the test clock. */
 function threadedNode(t: TestContext, given: Partial<TestNodeOptions> = {}): TestNode {
   const node = new TestNode({
     ...given,
@@ -27,14 +27,14 @@ function threadedNode(t: TestContext, given: Partial<TestNodeOptions> = {}): Tes
   return node;
 }
 
-/** The same, with a thread that has started: jobs are timed only from then on. */
+/** Like `threadedNode`, but waits for a worker to start, because jobs are timed only after that. */
 async function startedNode(t: TestContext): Promise<TestNode> {
   const node = threadedNode(t);
   await read(node, `${ENDLESS} SELECT x FROM n LIMIT 9999`);
   return node;
 }
 
-/** What a read gives, or how it fails. */
+/** Runs a read, and returns its result or error as text. */
 function read(
   { machine }: TestNode,
   sql: string,
@@ -57,7 +57,7 @@ function read(
   });
 }
 
-test('an endless statement ends at its limit, and its thread goes on', async (t) => {
+test('an endless statement stops at its time limit, and its thread is reused', async (t) => {
   const node = threadedNode(t);
   const started = performance.now();
   assert.match(
@@ -83,7 +83,7 @@ test('a thread reads a state that is kept', async (t) => {
   kept.release();
 });
 
-test('query() gives what ends a read on a thread', async (t) => {
+test('query() returns a function that cancels a read on a worker thread', async (t) => {
   const node = await startedNode(t);
   const ended = new Promise((resolve) => {
     const work = workOf([`${ENDLESS} SELECT max(x) FROM n`], { rows: true });
@@ -91,24 +91,24 @@ test('query() gives what ends a read on a thread', async (t) => {
     const end = node.machine.query(query, { resolve, reject: resolve });
     end();
   });
-  assert.match(String(await ended), /given up/);
+  assert.match(String(await ended), /cancelled/);
   clock.advance(1000);
   assert.match(await read(node, `${ENDLESS} SELECT x FROM n LIMIT 9999`), /\[9999\]\]\}$/);
 });
 
-test("functions of the user's are called on threads", async (t) => {
+test('user-defined functions run on worker threads', async (t) => {
   const functions = await declareFunctions(
     'data:text/javascript,export const twice = (x) => 2 * x',
   );
   const node = threadedNode(t, { functions });
-  // The second time it does not begin here.
+  // The second time, the statement goes directly to a worker.
   for (const value of [21, 21]) {
     assert.match(await read(node, `SELECT twice(${value})`), /\[42\]/);
   }
   assert.deepEqual(node.machine.sqlite.functionNames, ['twice']);
 });
 
-/** Has a thread execute texts. */
+/** Executes SQL texts on a worker thread. */
 async function execute(
   { machine }: TestNode,
   texts: readonly string[],
@@ -121,14 +121,14 @@ async function execute(
   return { count: [...entries].length, result: decodeText(result ?? NO_BYTES) };
 }
 
-test('a long write ends at its limit with an error, and nothing of it happened', async (t) => {
+test('a long write fails at its time limit and is rolled back', async (t) => {
   const sql = `CREATE TABLE t AS ${ENDLESS} SELECT x FROM n`;
   const { count, result } = await execute(threadedNode(t), [sql], 50);
   assert.match(result, /^\{"error":"(execute )?timeout: /);
   assert.equal(count, 0);
 });
 
-test('the statements of a long write have the time of one, and keep what was done', async (t) => {
+test('the statements of a long write share one time limit; finished ones stay', async (t) => {
   const endless = `CREATE TABLE t AS ${ENDLESS} SELECT x FROM n`;
   const texts = [
     `CREATE TABLE d AS ${ENDLESS} SELECT x FROM n LIMIT 9999`,
@@ -139,7 +139,7 @@ test('the statements of a long write have the time of one, and keep what was don
   const node = threadedNode(t, { writeTimeoutMs: 100 });
   const { result } = await execute(node, texts, 60_000);
   assert.match(result, /^\{\},\{"error":"[^"]*timeout: /);
-  // Where the first statement took long, this ends the second one too.
+  // If the first statement was slow, the request timeout stops the second one too.
   const stopped = result.match(/"timeout: the request was stopped after 100 ms"/g) ?? [];
   assert.ok(stopped.length >= 2, result);
 });

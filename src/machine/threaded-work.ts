@@ -8,37 +8,37 @@ import type { LongBackup, LongRead, LongWork, LongWrite, Written } from './long-
 import type { ThreadPlaces } from './thread-places.ts';
 import { Threads } from './threads.ts';
 
-/** Page versions have room for 64 readers. Threads that are being ended count, and this one. */
+/** Page versions allow 64 reading threads, including the main thread and threads being stopped. */
 const READ_WORKERS_MAX = 40;
 
-/** Results and backups that go in pieces: each keeps a thread until its reader has all of it. */
+/** Maximum concurrent streamed results and backups. Each occupies a thread until fully read. */
 const STREAMS_MAX = 8;
 
-/** Others may take hours, and nobody wants to wait for that. */
+/** How long a stream waits for a thread; the running streams may take hours. */
 const STREAM_WAIT_MS = 30_000;
 
-/** A day: what takes so long has lost its state, or its client. */
+/** Time limit of a backup: one day. By then its state or its client is probably gone. */
 const BACKUP_MS = 86_400_000;
 
-/** Reads that may wait for a thread. */
+/** Maximum number of jobs waiting for a thread. */
 const WAITING_MAX = 1024;
 
-/** What a thread is started with. */
+/** The startup data of a worker thread. */
 export interface WorkerData {
   readonly module: WebAssembly.Module;
   readonly pages: SharedPages;
   readonly main: SharedMainFile;
-  /** Its number among the readers of `pages`. */
+  /** This thread's reader number in `pages`. */
   readonly reader: number;
-  /** For temporary files. */
+  /** Directory for temporary files. */
   readonly directory: string;
-  /** URL of the module with functions of the user's own; null: there is none. */
+  /** URL of the module with user-defined functions, or null if there is none. */
   readonly functions: string | null;
 }
 
 const WORKER = new URL(sourceOrBuilt('./worker.ts', import.meta.url), import.meta.url);
 
-/** Long reads and writes of one database on threads. Writes have one of their own. */
+/** Runs the long reads and writes of one database on workers. Writes have a dedicated thread. */
 export class ThreadedWork implements LongWork {
   readonly #readers: Threads<LongRead, Uint8Array, WorkerData>;
   readonly #streams: Threads<LongRead | LongBackup, Uint8Array, WorkerData>;
@@ -78,7 +78,7 @@ export class ThreadedWork implements LongWork {
     };
     const countMax = Math.min(readWorkers, READ_WORKERS_MAX);
     this.#readers = new Threads({ ...common, countMax, letsEnd: true });
-    // Long jobs never have all threads.
+    // Add one, because `Threads` always reserves a thread for short jobs.
     const streams = { countMax: STREAMS_MAX + 1, waitMsMax: STREAM_WAIT_MS, areLong: true };
     this.#streams = new Threads({ ...common, ...streams, letsEnd: false });
     const keeps = ({ transaction }: Written): boolean => transaction === 'open';
@@ -93,9 +93,9 @@ export class ThreadedWork implements LongWork {
   }
 
   write(job: LongWrite, timeoutMs: number, settle: Settle<Written>): () => void {
-    // There is one at a time: the last one is from when this node was the leader before.
+    // Only one write runs at a time. Cancel any left over from an earlier term as leader.
     this.#endWrite();
-    // All statements together have the time of one: other writes wait for them.
+    // The whole request gets the time limit of one statement, because other writes wait for it.
     this.#endWrite = this.#writer.run(job, { timeoutMs, workMs: job.statementMs }, settle);
     return this.#endWrite;
   }

@@ -6,7 +6,7 @@ import { TestClock } from '../storage/harness.suite.ts';
 import { ThreadPlaces } from './thread-places.ts';
 import { Threads } from './threads.ts';
 
-/** Answers with the number of its thread, or does as it is told. */
+/** A worker that replies with its thread number, or exits, throws or spins on request. */
 const WORKER = new URL(`data:text/javascript,
   import { parentPort, workerData } from 'node:worker_threads';
   parentPort.on('message', ({ message, timeoutMs }) => {
@@ -23,9 +23,9 @@ const TIME = { timeoutMs: 100, workMs: 50 };
 class Fixture {
   readonly clock: TestClock = new TestClock();
   readonly threads: Threads<string, string, number>;
-  /** Numbers of threads that were begun and not ended. */
+  /** Numbers of the running threads. */
   readonly numbers = new Set<number>();
-  /** Ends the last job. */
+  /** Cancels the last job. */
   end: () => void = () => {};
   #begun = 0;
 
@@ -62,7 +62,7 @@ class Fixture {
     t.after(() => this.threads.close());
   }
 
-  /** What a job gives, or how it failed. */
+  /** Runs a job, and returns its result or error as text. */
   run(message: string, time = TIME): Promise<string> {
     return new Promise((resolve) => {
       this.end = this.threads.run(message, time, {
@@ -75,7 +75,7 @@ class Fixture {
   }
 }
 
-test('run() does one job after the other on as many threads as there may be', async (t) => {
+test('run() runs jobs in order on up to countMax threads', async (t) => {
   const fixture = new Fixture(t, { countMax: 2 });
   const jobs = ['a', 'b', 'c', 'd'].map((message) => fixture.run(message));
   assert.equal(fixture.threads.count, 2);
@@ -85,7 +85,7 @@ test('run() does one job after the other on as many threads as there may be', as
   assert.deepEqual(fixture.numbers, new Set([1, 2]));
 });
 
-test('run() tells the thread what is left of the time', async (t) => {
+test('run() passes the remaining time to the thread', async (t) => {
   const fixture = new Fixture(t);
   const first = fixture.run('a');
   const second = fixture.run('b');
@@ -107,7 +107,7 @@ test('a thread that does not end in time is replaced a second later', async (t) 
   assert.equal(fixture.numbers.size, 0);
 });
 
-test('run() gives what ends the job: under way, waiting, or done', async (t) => {
+test('run() returns a cancel function for running, waiting and finished jobs', async (t) => {
   const fixture = new Fixture(t);
   const endless = fixture.run('spin');
   const endFirst = fixture.end;
@@ -121,7 +121,7 @@ test('run() gives what ends the job: under way, waiting, or done', async (t) => 
   assert.equal(await fixture.run('c'), 'c 2 50');
 });
 
-test('a thread survives a short job that was given up, and not a long one', async (t) => {
+test('cancelling a short job keeps its thread; cancelling a long one stops it', async (t) => {
   const fixture = new Fixture(t, { letsEnd: true });
   const time = { timeoutMs: 60_000, workMs: 60_000 };
   const short = fixture.run('a', time);
@@ -136,7 +136,7 @@ test('a thread survives a short job that was given up, and not a long one', asyn
   assert.match(await next, /^c 2 /);
 });
 
-test('long jobs leave one of several threads to others', async (t) => {
+test('long jobs leave one thread free for short jobs', async (t) => {
   const fixture = new Fixture(t, { countMax: 3 });
   const time = { timeoutMs: 60_000, workMs: 60_000 };
   const ends: (() => void)[] = [];
@@ -146,19 +146,19 @@ test('long jobs leave one of several threads to others', async (t) => {
     return ended;
   });
   const short = fixture.run('a', time);
-  // The third is one too many, and a second later the fourth.
+  // The third long job exceeds the limit and is requeued; a second later, so is the fourth.
   fixture.clock.advance(1000);
   fixture.clock.advance(1000);
   assert.match(await short, /^a /);
   assert.match(await fixture.run('b', time), /^b /);
   assert.equal(fixture.threads.count, 3);
-  // They begin again when there is room for them.
+  // The requeued jobs restart when other long jobs end.
   ends[0]?.();
   ends[1]?.();
   assert.match(await fixture.run('c', time), /^c /);
   fixture.clock.advance(61_000);
   const errors = (await Promise.all(endless)).map((text) => text.slice(0, 25));
-  const given = 'superseded: It was given up';
+  const given = 'superseded: Job cancelled';
   const late = 'timeout: The statement did not stop';
   assert.deepEqual(
     errors,
@@ -167,7 +167,7 @@ test('long jobs leave one of several threads to others', async (t) => {
 });
 
 for (const [way, want] of Object.entries({ throw: 'thrown', exit: 'without an answer' })) {
-  test(`a thread that dies (${way}) is replaced, and its job told`, async (t) => {
+  test(`a thread that dies (${way}) is replaced, and its job fails`, async (t) => {
     const fixture = new Fixture(t);
     const [dead, next] = [fixture.run(way), fixture.run('a')];
     assert.match(await dead, new RegExp(`^disk: .*${want}`));
@@ -177,11 +177,11 @@ for (const [way, want] of Object.entries({ throw: 'thrown', exit: 'without an an
   });
 }
 
-test('a job waits for a thread until its time is over, and no more than some wait', async (t) => {
+test('waiting jobs time out, and the queue has a size limit', async (t) => {
   const fixture = new Fixture(t, { waitingMax: 1 });
   const endless = fixture.run('spin', { timeoutMs: 500, workMs: 500 });
   const late = fixture.run('a');
-  assert.match(await fixture.run('b'), /^overloaded: .* 1 others wait/);
+  assert.match(await fixture.run('b'), /^overloaded: .* 1 jobs are waiting/);
   fixture.clock.advance(100);
   assert.match(await late, /^timeout: .*no thread was free/);
   const last = fixture.run('c');
@@ -191,7 +191,7 @@ test('a job waits for a thread until its time is over, and no more than some wai
   assert.match(await fixture.run('d'), /^stopping/);
 });
 
-test('a job that has much time does not wait for a thread for all of it', async (t) => {
+test('a job with a late deadline waits at most waitMsMax for a thread', async (t) => {
   const fixture = new Fixture(t, { waitMsMax: 50 });
   const endless = fixture.run('spin', { timeoutMs: 500, workMs: 500 });
   const late = fixture.run('a');
@@ -201,7 +201,7 @@ test('a job that has much time does not wait for a thread for all of it', async 
   await endless;
 });
 
-test('a thread without a job for a minute ends', async (t) => {
+test('a thread stops after being idle for a minute', async (t) => {
   const fixture = new Fixture(t);
   await fixture.run('a');
   fixture.clock.advance(59_000);
@@ -211,7 +211,7 @@ test('a thread without a job for a minute ends', async (t) => {
   assert.equal(await fixture.run('c'), 'c 2 50');
 });
 
-test('a thread ends for one of another database, unless it keeps something', async (t) => {
+test('an idle thread yields its slot to another database, unless it holds state', async (t) => {
   const places = new ThreadPlaces(2);
   const [idle, keeper, waiting] = [0, 1, 2].map(() => new Fixture(t, { places }));
   assert(idle !== undefined && keeper !== undefined && waiting !== undefined);
@@ -222,7 +222,7 @@ test('a thread ends for one of another database, unless it keeps something', asy
     [idle, keeper, waiting].map(({ threads }) => threads.count),
     [0, 1, 1],
   );
-  // The one that is idle again ends for this one, and neither for a third.
+  // This job replaces the idle thread. Both threads then hold state, so a third job times out.
   assert.match(await idle.run('keep'), /^keep 2 /);
   const late = waiting.run('c');
   waiting.clock.advance(100);

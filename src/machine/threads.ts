@@ -8,71 +8,71 @@ import type { ThreadPlaces } from './thread-places.ts';
 /** How much longer than allowed a job may take before its thread is ended by force. */
 const GRACE_MS = 1000;
 
-/** A job that has run for so long is long. It must be no more than `GRACE_MS`. */
+/** A job counts as long after running for this time. Must not exceed `GRACE_MS`. */
 const LONG_MS = 1000;
 
-/** A thread with nothing to do for so long ends: it costs 15 MiB. */
+/** A thread is stopped after being idle for this time, because it costs 15 MiB. */
 const IDLE_MS = 60_000;
 
-/** A job as a thread gets it, with what is left of its time. */
+/** A job as sent to a thread, with its remaining time. */
 export interface Asked<Message> {
   readonly message: Message;
   readonly timeoutMs: number;
 }
 
-/** What a thread answers to a job: its result, or the error that it ended with. */
+/** A thread's response to a job: a result, an error, or a progress report. */
 export type Answered<Result> =
   | { readonly result: Result }
   /** A new thread has loaded its code, and begins its first job. */
   | 'started'
-  /** The limited part is over. What is left may take until the job's deadline. */
+  /** The part limited by `workMs` is done. The rest may run until the job's deadline. */
   | 'nearly done'
   | { readonly code: ErrorCode; readonly error: string };
 
-/** How threads are made. */
+/** Options of `Threads`. */
 export interface ThreadsOptions<Result, WorkerData> {
-  /** Of all databases. */
+  /** The thread limit shared by all databases. */
   readonly places: ThreadPlaces;
-  /** Whether a thread keeps something after this result, and must not end for another one. */
+  /** Whether the thread still holds state after this result, so its slot must not be reclaimed. */
   readonly keeps: (result: Result) => boolean;
   /** The module that a thread runs. It answers each `Asked`, in order, with an `Answered`. */
   readonly url: URL;
-  /** Called for each thread that starts: what it finds as `workerData`. */
+  /** Returns the `workerData` for each new thread. */
   readonly begin: () => WorkerData;
-  /** Called when the thread has ended, however that came. */
+  /** Called when the thread has ended, for any reason. */
   readonly end: (data: WorkerData) => void;
   readonly countMax: number;
-  /** Jobs that may wait for a thread; more are refused. */
+  /** Maximum number of jobs waiting for a thread; more are rejected. */
   readonly waitingMax: number;
-  /** How long a job may wait for a thread, when its own time is longer. */
+  /** Maximum time a job waits for a thread, even if its deadline is later. */
   readonly waitMsMax: number;
   readonly clock: Clock;
   /**
-   * A job that was given up may end by itself while it is not long: to end a thread and start
-   * another costs more. Otherwise the thread is ended at once.
+   * If true, a cancelled job keeps running until it counts as long, because replacing the thread
+   * costs more. If false, its thread is stopped at once.
    */
   readonly letsEnd: boolean;
-  /** All jobs are long from the start, and none begins again. */
+  /** If true, all jobs count as long from the start and are never restarted. */
   readonly areLong: boolean;
   /** A new thread answers `started`; its first job is timed from then on. */
   readonly tellsStart: boolean;
 }
 
-/** Nobody waits for the job any more. */
+/** Ignores the outcome of a cancelled job. */
 const GIVEN_UP: Settle<never> = { resolve: () => {}, reject: () => {} };
 
 /** How long a job may take. */
 export interface JobTime {
-  /** Until the result is there, waiting for a thread included. */
+  /** Total time limit, including the wait for a thread. */
   readonly timeoutMs: number;
-  /** For the thread alone. */
+  /** Limit on the time that the job runs on a thread. */
   readonly workMs: number;
 }
 
 interface Job<Message, Result> {
   readonly message: Message;
   readonly workMs: number;
-  /** Until when the result is wanted. */
+  /** The time by which the result is needed. */
   readonly deadline: number;
   settle: Settle<Result>;
   isLong: boolean;
@@ -82,23 +82,23 @@ interface Thread<Message, Result, WorkerData> {
   readonly worker: Worker;
   readonly data: WorkerData;
   job: Job<Message, Result> | null;
-  /** Acts when the job turns out long or takes too long, or ends the thread without one. */
+  /** Fires when the job becomes long or times out, or when the thread has been idle too long. */
   timer: Timer | null;
 }
 
 /**
- * Threads for work that would hold up the event loop. They start when they are first needed, do one
- * job at a time, and are ended and replaced when a job does not end in time.
+ * A thread pool for work that would block the event loop. Threads start on demand, run one job at a
+ * time, and are terminated and replaced when a job does not finish in time.
  *
- * Where there are several, long jobs never have all of them: one too many begins again, maybe on
- * another thread, when a long one has ended. So a job must be one that can be done twice.
+ * In a pool of several threads, one is reserved for short jobs. A job that becomes long there is
+ * aborted, and restarted when another long job finishes. Jobs must therefore be safe to repeat.
  */
 export class Threads<Message, Result, WorkerData> {
   readonly #options: ThreadsOptions<Result, WorkerData>;
   readonly #threads = new Set<Thread<Message, Result, WorkerData>>();
-  /** Jobs without a thread, oldest first, and what gives them up. */
+  /** Jobs waiting for a thread, oldest first, with their timeout timers. */
   readonly #waiting = new Map<Job<Message, Result>, Timer>();
-  /** What tries again when there is room for a thread. */
+  /** Called when a thread slot becomes free. */
   readonly #tryAgain = (): void => {
     this.#next();
   };
@@ -114,15 +114,15 @@ export class Threads<Message, Result, WorkerData> {
   }
 
   /**
-   * Has a thread do `message`. A job must end by itself in its time; the thread of one that does
-   * not is ended by force a second later. Gives what ends the job, wherever it is by then.
+   * Runs `message` on a thread. A job must stop by itself within its time limit; otherwise its
+   * thread is terminated a second later. Returns a function that cancels the job.
    */
   run(message: Message, { timeoutMs, workMs }: JobTime, settle: Settle<Result>): () => void {
     const { clock, waitingMax, areLong } = this.#options;
     if (this.#closed) {
-      settle.reject(new QuorliteError('stopping', 'Cannot begin: the node is stopping'));
+      settle.reject(new QuorliteError('stopping', 'Cannot run SQL: the node is stopping'));
     } else if (this.#waiting.size >= waitingMax) {
-      const text = `Cannot begin: ${waitingMax} others wait for a thread. Try again later`;
+      const text = `Cannot run SQL: ${waitingMax} jobs are waiting for a thread. Try again later`;
       settle.reject(new QuorliteError('overloaded', text));
     } else {
       const deadline = clock.now() + timeoutMs;
@@ -136,7 +136,7 @@ export class Threads<Message, Result, WorkerData> {
     return () => {};
   }
 
-  /** Ends every thread; jobs under way are answered with an error. */
+  /** Stops all threads. Running and waiting jobs fail with an error. */
   async close(): Promise<void> {
     this.#closed = true;
     for (const [job, timer] of this.#waiting) {
@@ -152,7 +152,7 @@ export class Threads<Message, Result, WorkerData> {
     const waitMs = Math.min(waitMsMax, Math.max(0, job.deadline - clock.now()));
     const timer = clock.after(waitMs, () => {
       this.#waiting.delete(job);
-      job.settle.reject(new QuorliteError('timeout', 'Cannot begin: no thread was free in time'));
+      job.settle.reject(new QuorliteError('timeout', 'Cannot run SQL: no thread was free in time'));
     });
     this.#waiting.set(job, timer);
   }
@@ -160,9 +160,9 @@ export class Threads<Message, Result, WorkerData> {
   #giveUp(job: Job<Message, Result>): void {
     const thread = [...this.#threads].find((thread) => thread.job === job);
     const timer = this.#waiting.get(job);
-    // It is over.
+    // The job has already finished.
     if (thread === undefined && timer === undefined) return;
-    const error = new QuorliteError('superseded', 'It was given up');
+    const error = new QuorliteError('superseded', 'Job cancelled');
     if (thread !== undefined && (job.isLong || !this.#options.letsEnd)) {
       void this.#end(thread, error);
       return;
@@ -180,7 +180,7 @@ export class Threads<Message, Result, WorkerData> {
     return long.length < Math.max(1, this.#options.countMax - 1);
   }
 
-  /** Gives the job that has waited longest to a free thread, if there is one or can be. */
+  /** Assigns the oldest waiting job to a free thread, starting a new thread if allowed. */
   #next(): void {
     let thread = [...this.#threads].find(({ job }) => job === null);
     if (thread === undefined && this.#threads.size >= this.#options.countMax) return;
@@ -196,13 +196,13 @@ export class Threads<Message, Result, WorkerData> {
     try {
       thread ??= this.#start();
     } catch (error) {
-      // The system has no thread left.
+      // The operating system could not create a thread.
       places.free();
       job.settle.reject(QuorliteError.from(error, 'overloaded'));
       return;
     }
     this.#give(thread, job);
-    // On a busy machine the start alone can take longer than a short job may.
+    // On a busy machine, starting the thread can take longer than a short job's time limit.
     if (isNew && this.#options.tellsStart)
       this.#bound(thread, job.deadline - this.#options.clock.now());
   }
@@ -214,7 +214,7 @@ export class Threads<Message, Result, WorkerData> {
     thread.worker.postMessage({ message: job.message, timeoutMs } satisfies Asked<Message>);
   }
 
-  /** Times a job from now on; gives how long it may take. */
+  /** Starts the job's timer, and returns its time limit. */
   #time(thread: Thread<Message, Result, WorkerData>, job: Job<Message, Result>): number {
     const { clock } = this.#options;
     const timeoutMs = Math.max(0, Math.ceil(Math.min(job.workMs, job.deadline - clock.now())));
@@ -225,7 +225,7 @@ export class Threads<Message, Result, WorkerData> {
     return timeoutMs;
   }
 
-  /** `job` has run for a while, and may go on for `timeoutMs`. */
+  /** Called when `job` has run for `LONG_MS`; `timeoutMs` is its remaining time. */
   #onLong(
     thread: Thread<Message, Result, WorkerData>,
     job: Job<Message, Result>,
@@ -246,7 +246,7 @@ export class Threads<Message, Result, WorkerData> {
     void this.#end(thread, stopping());
   }
 
-  /** Ends the thread by force if its job goes on for much longer than this. */
+  /** Terminates the thread if its job is still running after `timeoutMs` plus `GRACE_MS`. */
   #bound(thread: Thread<Message, Result, WorkerData>, timeoutMs: number): void {
     thread.timer?.cancel();
     thread.timer = this.#options.clock.after(timeoutMs + GRACE_MS, () => {
@@ -282,7 +282,7 @@ export class Threads<Message, Result, WorkerData> {
 
   #onAnswer(thread: Thread<Message, Result, WorkerData>, answered: Answered<Result>): void {
     const { job } = thread;
-    // It was given up: the answer comes from a thread that is being ended.
+    // The job was cancelled, and this thread is being stopped.
     if (job === null) return;
     const { clock } = this.#options;
     if (answered === 'started') {
@@ -304,9 +304,9 @@ export class Threads<Message, Result, WorkerData> {
     else job.settle.reject(new QuorliteError(answered.code, answered.error));
   }
 
-  /** Ends a thread, and its job with `error`. Another thread can take its place at once. */
+  /** Stops a thread and fails its job with `error`. A replacement can start at once. */
   async #end(thread: Thread<Message, Result, WorkerData>, error: QuorliteError): Promise<void> {
-    // When it was ended already, that has been dealt with.
+    // The thread was already stopped.
     if (!this.#threads.delete(thread)) return;
     const { job, worker, data, timer } = thread;
     thread.job = null;

@@ -12,10 +12,10 @@ import type { LongBackup, LongRead, LongWrite, Written } from './long-work.ts';
 import type { WorkerData } from './threaded-work.ts';
 import type { Answered, Asked } from './threads.ts';
 
-/** Small enough to be sent between heartbeats, and applied between other events. */
+/** Target entry size: small enough to send between heartbeats and apply between other events. */
 const ENTRY_BYTES = 1_048_576;
 
-const port = must(parentPort, () => 'It must be started as a worker');
+const port = must(parentPort, () => 'This module must be started as a worker');
 const { main, functions, ...data } = workerData as WorkerData;
 const runner = new LongRunner({
   ...data,
@@ -54,13 +54,13 @@ function onExecuted(): void {
   port.postMessage('nearly done' satisfies Answered<Written>);
 }
 
-/** Memory that is handed over instead of copied. */
+/** Returns the buffers that can be transferred to the main thread instead of copied. */
 function transferable(result: Uint8Array | Written): ArrayBuffer[] {
   const parts =
     'bodies' in result
       ? [...result.bodies, ...(result.rows ?? [])].map(({ bytes }) => bytes)
       : [result];
-  // Small buffers of Node's share memory, and everybody has `NO_BYTES`.
+  // Skip shared buffers: Node pools small ones, and `NO_BYTES` is a global constant.
   return parts
     .filter(({ buffer, byteLength }) => byteLength > 0 && buffer.byteLength === byteLength)
     .map(({ buffer }) => buffer as ArrayBuffer);

@@ -199,7 +199,7 @@ test('databases: no file that is not right is loaded, and nothing is left of it'
     [wide, /its text is UTF-16, and must be UTF-8/],
     [Buffer.from('no database'), /it is not a SQLite database, or it is encrypted/],
     [Buffer.alloc(8192, 7), /it is not a SQLite database, or it is encrypted/],
-    [whole.subarray(0, 8192), /it is cut off: it has 8192 bytes of 12288/],
+    [whole.subarray(0, 8192), /it is truncated: it has 8192 bytes of 12288/],
     [damaged, /it is damaged: /],
     [senseless, /it is damaged: malformed database schema/],
     [small, /its pages have 1024 bytes, and must have 4096: .*VACUUM/],

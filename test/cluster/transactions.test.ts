@@ -162,7 +162,7 @@ for (const [what, texts] of [
       await rows(database, 'SELECT 1');
       const other = execute(leader, ['INSERT INTO t (b) VALUES (1)']);
       session.reader.leave();
-      assert.match(await running, /given up/);
+      assert.match(await running, /cancelled/);
       await other;
       await assert.rejects(session.run('COMMIT'), { code: 'transaction-ended' });
     }
