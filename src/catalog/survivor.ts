@@ -7,7 +7,7 @@ import { openSurvivor as openOver, type Survivor } from '../host/survivor.ts';
 import type { DatabaseMachine } from '../machine/machine.ts';
 import { openDatabase } from '../machine/open.ts';
 import { SharedSqlite } from '../machine/shared-sqlite.ts';
-import { ThreadPlaces } from '../machine/thread-places.ts';
+import { ThreadSlots } from '../machine/thread-slots.ts';
 import { READ_MS, READ_RECORDS, recordsIn } from './records.ts';
 
 export type { KeptDatabase, Survivor } from '../host/survivor.ts';
@@ -22,7 +22,7 @@ const LIMITS = { readWorkers: 1, writeTimeoutMs: READ_MS, limits: () => DEFAULT_
  *   `corrupt`, `wrong-version`, `disk`, `disk-full`
  */
 export function openSurvivor(directory: string, logger: Logger): Promise<Survivor> {
-  const shared = { sqlite: new SharedSqlite(), places: new ThreadPlaces(1) };
+  const shared = { sqlite: new SharedSqlite(), slots: new ThreadSlots(1) };
   return openOver({
     directory,
     version: VERSION,

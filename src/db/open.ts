@@ -18,7 +18,7 @@ import { importFile } from '../machine/import.ts';
 import type { DatabaseMachine } from '../machine/machine.ts';
 import { openDatabase } from '../machine/open.ts';
 import { SharedSqlite } from '../machine/shared-sqlite.ts';
-import { ThreadPlaces } from '../machine/thread-places.ts';
+import { ThreadSlots } from '../machine/thread-slots.ts';
 import type { Member } from '../raft/config.ts';
 import type { Index } from '../raft/entry.ts';
 import { TOPIC } from '../replica/topics.ts';
@@ -57,7 +57,7 @@ export class DatabaseNode {
   readonly #options: NodeOptions;
   readonly #node: OpenedNode;
   readonly #machines: ReadonlyMap<GroupId, DatabaseMachine>;
-  readonly #places: ThreadPlaces;
+  readonly #slots: ThreadSlots;
   readonly #gates = new Map<GroupId, DatabaseGate>();
   readonly #limits = new Map<GroupId, DatabaseLimits>();
   /** Those of a database before its settings are known. */
@@ -66,13 +66,13 @@ export class DatabaseNode {
   constructor(
     options: NodeOptions,
     node: OpenedNode,
-    { machines, places }: Pick<ReportParts, 'machines' | 'places'>,
+    { machines, slots }: Pick<ReportParts, 'machines' | 'slots'>,
   ) {
     this.#options = options;
     this.#usual = { ...DEFAULT_SETTINGS, changes: options.keepsChanges };
     this.#node = node;
     this.#machines = machines;
-    this.#places = places;
+    this.#slots = slots;
     node.calls.handle(CLUSTER_GROUP, TOPIC.grpcAddress, (_from, _body, answer) => {
       answer(null, encodeText(options.grpcAddress ?? ''));
     });
@@ -90,7 +90,7 @@ export class DatabaseNode {
     const sqlite = new SharedSqlite({
       functions: url === null ? null : await declareFunctions(url),
     });
-    const shared = { sqlite, places: new ThreadPlaces(THREADS_MAX) };
+    const shared = { sqlite, slots: new ThreadSlots(THREADS_MAX) };
     const common = { logger, readWorkers, writeTimeoutMs, ...shared };
     const machines = new Map<GroupId, DatabaseMachine>();
     const late: { node: DatabaseNode | null } = { node: null };
@@ -347,7 +347,7 @@ export class DatabaseNode {
 
   /** What this node counts, for its databases with these names. */
   report(names: ReportParts['names']): NodeReport {
-    return reportOf({ node: this.#node, machines: this.#machines, places: this.#places, names });
+    return reportOf({ node: this.#node, machines: this.#machines, slots: this.#slots, names });
   }
 
   /** Takes this node out of its cluster; `stop` must follow. @throws {QuorliteError} */

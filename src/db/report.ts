@@ -2,7 +2,7 @@ import type { Histogram } from '../base/histogram.ts';
 import type { GroupId, NodeId } from '../base/ids.ts';
 import type { OpenedNode } from '../host/open-node.ts';
 import type { DatabaseMachine } from '../machine/machine.ts';
-import type { ThreadPlaces } from '../machine/thread-places.ts';
+import type { ThreadSlots } from '../machine/thread-slots.ts';
 import type { Role } from '../raft/effects.ts';
 import type { Measures } from '../replica/measures.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -70,13 +70,13 @@ export interface BackupCounts {
 export interface ReportParts {
   readonly node: OpenedNode;
   readonly machines: ReadonlyMap<GroupId, DatabaseMachine>;
-  readonly places: ThreadPlaces;
+  readonly slots: ThreadSlots;
   /** Group and name of the databases; the most important first. */
   readonly names: readonly (readonly [GroupId, string])[];
 }
 
 /** Describes a node and the databases that it has in memory. Wakes none. */
-export function reportOf({ node, machines, places, names }: ReportParts): NodeReport {
+export function reportOf({ node, machines, slots, names }: ReportParts): NodeReport {
   const { host, storage, space, calls, transport } = node;
   const awake: DatabaseReport[] = [];
   for (const [group, name] of names) {
@@ -91,7 +91,7 @@ export function reportOf({ node, machines, places, names }: ReportParts): NodeRe
     journalBytes: storage.journal.status().bytes,
     diskFreeBytes: space.freeBytes,
     diskLow: space.low,
-    threads: places.taken,
+    threads: slots.taken,
     members: host.config.members.length,
     connected: transport.connected().length,
     calls: calls.outstanding,

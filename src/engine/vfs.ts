@@ -4,7 +4,7 @@ import type { Callback, Instance } from './instance.ts';
 import { FILE_BYTES, OpenFiles } from './open-files.ts';
 
 /** The environment that the VFS provides to SQLite: files, time and randomness. */
-export interface World {
+export interface Environment {
   readonly files: FileSystem;
   /** Milliseconds since 1970. */
   readonly clock: () => number;
@@ -43,12 +43,12 @@ const NAME_BYTES_MAX = 512;
 const JULIAN_1970_MS = 210_866_760_000_000;
 
 /**
- * Makes `world` SQLite's default VFS, and returns the files that SQLite opens there. Must come
+ * Makes `environment` SQLite's default VFS, and returns its table of open files. Must come
  * before anything that draws random numbers.
  */
-export function registerVfs(instance: Instance, world: World): OpenFiles {
+export function registerVfs(instance: Instance, environment: Environment): OpenFiles {
   const openFiles = new OpenFiles(instance);
-  const methods = callbacks(instance, world, openFiles);
+  const methods = callbacks(instance, environment, openFiles);
   const pointers = instance.addCallbacks(SIGNATURES, methods, RESULT.ioerr);
   const name = instance.allocateText('quorlite');
   const address = instance.allocate(4 * STRUCT_WORDS);
@@ -64,7 +64,7 @@ export function registerVfs(instance: Instance, world: World): OpenFiles {
 
 function callbacks(
   instance: Instance,
-  { files, clock, random }: World,
+  { files, clock, random }: Environment,
   openFiles: OpenFiles,
 ): Record<keyof typeof SIGNATURES, Callback> {
   const { heap } = instance;

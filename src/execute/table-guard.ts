@@ -30,7 +30,7 @@ const WRITES: ReadonlySet<number> = new Set([9, 18, 23]);
 const HARMLESS: ReadonlySet<number> = new Set([3, 4, 12, 13, 21, 22, 32, 33]);
 
 /** Functions that reveal other clients' changes, or data outside the permitted tables. */
-const TELLING = /^(?:total_changes|rtreecheck|sqlite_offset)$/;
+const REVEALING = /^(?:total_changes|rtreecheck|sqlite_offset)$/;
 
 /** Table-valued functions that read only their arguments. PRAGMAs are authorized separately. */
 const FUNCTION = /^(?:json_each|json_tree|pragma_.*)$/;
@@ -152,7 +152,7 @@ export class TableGuard {
    * `changes()` reports the previous write, possibly another client's, so it needs write rights.
    */
   #permitsFunction(name: string): boolean {
-    return !TELLING.test(name) && (name !== 'changes' || this.#writes.size > 0);
+    return !REVEALING.test(name) && (name !== 'changes' || this.#writes.size > 0);
   }
 
   #mayRead(table: string): boolean {
@@ -161,8 +161,8 @@ export class TableGuard {
 
   #isGranted({ table, column, database, isWrite }: Access): boolean {
     // Built-in tables resolve under any database name, so `temp` does not make them private.
-    const isMadeUp = column === '' && !isWrite && BUILT_IN.test(table);
-    if (database === 'temp' && !isMadeUp) return true;
+    const isBuiltIn = column === '' && !isWrite && BUILT_IN.test(table);
+    if (database === 'temp' && !isBuiltIn) return true;
     return isWrite ? this.#writes.has(table) : this.#mayRead(table);
   }
 

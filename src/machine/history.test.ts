@@ -45,7 +45,7 @@ interface Request {
 }
 
 /** The reference model: runs committed requests on an ordinary SQLite database. */
-class Truth {
+class Model {
   readonly #database = new DatabaseSync(':memory:', { enableForeignKeyConstraints: false });
   readonly #requests: Request[] = [];
 
@@ -114,12 +114,12 @@ function live(seed: number, steps: number): void {
   const random = new Sfc32(seed, 0);
   const group = new TestGroup(3);
   const follower = new Follower();
-  const truth = new Truth();
+  const model = new Model();
   const pick = <T>(of: readonly T[]): T => of[below(random, of.length)] as T;
   const write = (said: readonly string[], transaction: boolean): void => {
     const isLong = group.execute(said, { transaction }) === null;
     if (isLong) group.append(group.finish().entries);
-    truth.add({ index: group.log.length, said, transaction });
+    model.add({ index: group.log.length, said, transaction });
     // Commit it now, or a leader change could keep only its first statements.
     if (isLong && !transaction) group.committed = group.log.length;
   };
@@ -127,7 +127,7 @@ function live(seed: number, steps: number): void {
   group.commit();
   const elect = (): void => {
     const kept = group.committed + below(random, group.log.length - group.committed + 1);
-    truth.dropAfter(kept);
+    model.dropAfter(kept);
     group.elect(pick(group.nodes.filter((node) => node !== group.leader)), kept);
   };
   const commit = (): void => {
@@ -170,7 +170,7 @@ function live(seed: number, steps: number): void {
   );
   assert(followed > steps / 4, `${followed} of ${steps}`);
   for (const sql of ['SELECT * FROM t', 'SELECT * FROM u', 'SELECT * FROM f']) {
-    const want = truth.rows(sql, group.committed);
+    const want = model.rows(sql, group.committed);
     const [result] = group.leader.read([sql]) as { readonly values?: unknown[][] }[];
     assert.deepEqual(result?.values ?? [], want);
     if (!sql.endsWith('f')) assert.deepEqual(follower.rows(sql), want);

@@ -14,10 +14,10 @@ import type { State } from '../pages/readers.ts';
 import { READER_SETTINGS, WRITER_SETTINGS } from '../pages/settings.ts';
 import type { PageVersions } from '../pages/versions.ts';
 import { NO_BODY, type PackedBody, packBody } from './entry.ts';
-import type { HastyBase } from './hasty-base.ts';
 import { LazyRunner } from './lazy-runner.ts';
 import type { SharedSqlite } from './shared-sqlite.ts';
 import { sizeLimit } from './size-limit.ts';
+import type { TimeLimitedBase } from './time-limited-base.ts';
 
 /** How long one request may block the event loop; the replica's `TURN_MS` is 5. */
 const REQUEST_MS = 10;
@@ -44,7 +44,7 @@ const TEXT_LENGTH_MAX = 1000;
 export interface LocalSqliteOptions {
   readonly versions: PageVersions;
   /** The same base file that `versions` reads from. */
-  readonly base: HastyBase;
+  readonly base: TimeLimitedBase;
   /** Milliseconds since 1970, for SQL's `now`. */
   readonly calendar: () => number;
   /** Monotonic milliseconds. */
@@ -58,7 +58,7 @@ export interface LocalSqliteOptions {
  * interrupted, and can continue on a worker thread.
  */
 export class LocalSqlite {
-  readonly #base: HastyBase;
+  readonly #base: TimeLimitedBase;
   readonly #sqlite: SharedSqlite;
   readonly #calendar: () => number;
   readonly #limits: () => DatabaseLimits;
@@ -164,7 +164,7 @@ export class LocalSqlite {
     const text = length === 1 ? first?.sql : undefined;
     if (text !== undefined && this.#forThreads.has(text)) return null;
     const { functionCalls } = this.#sqlite;
-    this.#base.hurry(REQUEST_MS);
+    this.#base.setLimit(REQUEST_MS);
     this.#sqlite.calendar = this.#calendar;
     try {
       if (!runner.isOpen && !this.#opens(runner)) return null;
@@ -176,7 +176,7 @@ export class LocalSqlite {
       this.reset();
       throw error;
     } finally {
-      this.#base.relax();
+      this.#base.clearLimit();
     }
   }
 
@@ -202,7 +202,7 @@ export class LocalSqlite {
   }
 }
 
-function limitsOf(base: HastyBase, steps: number, resultBytesMax: number): Limits {
+function limitsOf(base: TimeLimitedBase, steps: number, resultBytesMax: number): Limits {
   const isSpent = (): boolean => base.isSpent;
   const budget = { ms: REQUEST_MS, steps, valueBytesMax: VALUE_BYTES_MAX, resultBytesMax, isSpent };
   return { ...DEFAULT_LIMITS, budget };

@@ -27,7 +27,7 @@ export interface LongCommand {
 }
 
 /** The settings and the clock of the newest state. */
-type Surroundings = Pick<LongWrite, 'settings' | 'clockMs'>;
+type WriteContext = Pick<LongWrite, 'settings' | 'clockMs'>;
 
 /** Options of `LongCommands`. */
 export interface LongCommandsOptions {
@@ -67,7 +67,7 @@ export class LongCommands {
   }
 
   /** Runs the command from `give` on the worker thread. `done` is not called after `drop`. */
-  run(around: Surroundings, done: (written: Written, command: LongCommand) => void): void {
+  run(around: WriteContext, done: (written: Written, command: LongCommand) => void): void {
     const command = must(this.#next, () => 'No command is waiting for a worker thread');
     this.#next = null;
     const { clock, longWork, onFailure, versions, limits, writeTimeoutMs } = this.#options;
@@ -93,7 +93,7 @@ export class LongCommands {
     const answer = (written: Written): void => {
       if (job.term !== this.#term) return;
       const { rest, transaction } = written;
-      if (transaction !== 'open') this.#letGo();
+      if (transaction !== 'open') this.#releasePin();
       if (rest !== null) this.#next = { ...command, from: rest };
       done(written, command);
     };
@@ -111,10 +111,10 @@ export class LongCommands {
   drop(): void {
     this.#term++;
     this.#next = null;
-    this.#letGo();
+    this.#releasePin();
   }
 
-  #letGo(): void {
+  #releasePin(): void {
     this.#pin?.release();
     this.#pin = null;
   }

@@ -285,8 +285,8 @@ test('a worker failure aborts its open transaction', () => {
 
 test('a database cannot grow beyond its limit, but can shrink when it is full', () => {
   const group = madeGroup();
-  const room = { ...group.leader.limits, maxBytes: 65_536 };
-  group.leader.limits = room;
+  const limited = { ...group.leader.limits, maxBytes: 65_536 };
+  group.leader.limits = limited;
   const fill = 'INSERT INTO t (b) SELECT randomblob(5000) FROM t';
   const full = /^database or disk is full: it has reached its size limit; delete something/;
   group.write(["INSERT INTO t (b) VALUES ('x')"]);
@@ -298,7 +298,7 @@ test('a database cannot grow beyond its limit, but can shrink when it is full', 
   assert.equal(group.execute([LONG]), null);
   assert.match(decodeText(group.finish().result ?? NO_BYTES), /database or disk is full/);
   assert('rows_affected' in (group.write(['DELETE FROM t'])[0] as object));
-  group.leader.limits = { ...room, maxBytes: 0 };
+  group.leader.limits = { ...limited, maxBytes: 0 };
   group.write([['INSERT INTO t (b) VALUES (zeroblob(?))', 100_000]]);
   group.compare();
   assert.equal(group.leader.value(COUNT), 1);

@@ -19,7 +19,6 @@ import type { Entry, Index } from '../raft/entry.ts';
 import type { Finished, Machine, SnapshotOutcome } from '../replica/machine.ts';
 import { NO_BODY, NO_REPLIES, type PackedBody, packBody, unpackBody } from './entry.ts';
 import { failureOf } from './failure.ts';
-import { HastyBase } from './hasty-base.ts';
 import { HeldStates } from './held-states.ts';
 import { KeptChanges } from './kept-changes.ts';
 import { LocalSqlite } from './local-sqlite.ts';
@@ -33,12 +32,13 @@ import {
 } from './long-work.ts';
 import { factsOf, stateOf } from './metadata.ts';
 import { moved } from './moved.ts';
-import { OwedAnswers } from './owed-answers.ts';
+import { PendingCallbacks } from './pending-callbacks.ts';
 import { Queries, type Query } from './queries.ts';
 import { Replies } from './replies.ts';
-import { type Says, Sequence } from './sequence.ts';
+import { type Fields, Sequence } from './sequence.ts';
 import { closedBy, packSettings, withCloser } from './settings.ts';
 import type { SharedSqlite, SqliteFacts } from './shared-sqlite.ts';
+import { TimeLimitedBase } from './time-limited-base.ts';
 
 /** Options of `DatabaseMachine`. */
 export interface DatabaseMachineOptions {
@@ -103,7 +103,7 @@ export class DatabaseMachine implements Machine {
   #holdsNext = false;
   /** Blocks checkpoints while the state is incomplete or being replaced, or the disk has failed. */
   #isBroken = false;
-  readonly #owed = new OwedAnswers();
+  readonly #callbacks = new PendingCallbacks();
   /** Packed settings of the newest state, including changes since the last entry. */
   #settings: number;
 
@@ -111,7 +111,7 @@ export class DatabaseMachine implements Machine {
     const { main, clock, spillPath, memoryBytes, spillBytesMax, sqlite } = options;
     const { start, replies } = stateOf(main.mark);
     const now = (): number => clock.now();
-    const base = new HastyBase(main, now);
+    const base = new TimeLimitedBase(main, now);
     const committed = start.index;
     this.#options = options;
     this.#versions = new PageVersions({ base, committed, spillPath, memoryBytes, spillBytesMax });
@@ -220,9 +220,9 @@ export class DatabaseMachine implements Machine {
 
   /** Sets `closedBy`; the next entry replicates it. Returns whether the value changed. */
   setClosedBy(by: GroupId): boolean {
-    const isNews = by !== this.closedBy;
+    const isChanged = by !== this.closedBy;
     this.#settings = withCloser(this.#settings, by);
-    return isNews;
+    return isChanged;
   }
 
   get hasChanges(): boolean {
@@ -301,7 +301,7 @@ export class DatabaseMachine implements Machine {
   persist(done: (durable: Index) => void): void {
     const { main, logger } = this.#options;
     const saved = (): Index => main.mark?.index ?? 0;
-    const tell = this.#owed.add(done, saved);
+    const tell = this.#callbacks.add(done, saved);
     if (this.#isBroken) {
       tell(saved());
       return;
@@ -316,7 +316,7 @@ export class DatabaseMachine implements Machine {
   }
 
   snapshot(path: string, done: (outcome: SnapshotOutcome) => void): void {
-    const tell = this.#owed.add<SnapshotOutcome>(done, () => {
+    const tell = this.#callbacks.add<SnapshotOutcome>(done, () => {
       return { ok: false, reason: 'the node is stopping' };
     });
     if (this.#isBroken) {
@@ -420,7 +420,7 @@ export class DatabaseMachine implements Machine {
     this.#sqlite.close();
     main.close();
     this.#versions.close();
-    this.#owed.close();
+    this.#callbacks.close();
   }
 
   /** The digest and metadata to store with a checkpoint of the committed state. */
@@ -457,11 +457,11 @@ export class DatabaseMachine implements Machine {
     this.#sequence.abandon();
   }
 
-  #make(body: PackedBody, says: Pick<Says, 'begins' | 'ends' | 'holds' | 'rows'>): Uint8Array {
+  #make(body: PackedBody, fields: Pick<Fields, 'begins' | 'ends' | 'holds' | 'rows'>): Uint8Array {
     const clockMs = this.#calendar();
     // Replies are valid only once the whole transaction commits, so its last entry carries them.
-    const replies = says.ends ? this.#replies.take() : NO_REPLIES;
-    return this.#sequence.make(body, { ...says, clockMs, settings: this.#settings, replies });
+    const replies = fields.ends ? this.#replies.take() : NO_REPLIES;
+    return this.#sequence.make(body, { ...fields, clockMs, settings: this.#settings, replies });
   }
 
   /** The entries of a command that a thread has executed. */

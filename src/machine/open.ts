@@ -5,7 +5,7 @@ import { MainFile } from '../pages/main-file.ts';
 import type { Disk } from '../storage/disk.ts';
 import { DatabaseMachine } from './machine.ts';
 import type { SharedSqlite } from './shared-sqlite.ts';
-import type { ThreadPlaces } from './thread-places.ts';
+import type { ThreadSlots } from './thread-slots.ts';
 import { ThreadedWork } from './threaded-work.ts';
 
 /** Memory for page versions: pages that changed since the last checkpoint, and a cache. */
@@ -28,7 +28,7 @@ export interface OpenDatabaseOptions {
   readonly writeTimeoutMs: number;
   readonly limits: () => DatabaseLimits;
   readonly sqlite: SharedSqlite;
-  readonly places: ThreadPlaces;
+  readonly slots: ThreadSlots;
 }
 
 /**
@@ -38,7 +38,7 @@ export interface OpenDatabaseOptions {
  */
 export async function openDatabase(options: OpenDatabaseOptions): Promise<DatabaseMachine> {
   const { directory, isSettled, disk, clock, logger, writeTimeoutMs, sqlite } = options;
-  const { readWorkers, places, limits } = options;
+  const { readWorkers, slots, limits } = options;
   const main = await new Promise<MainFile>((resolve, reject) => {
     MainFile.open({ disk, clock, path: directory, isSettled }, ({ error, result }) => {
       if (error === null) resolve(result);
@@ -60,7 +60,7 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<Databa
     sqlite,
     makeLongWork: (versions) => {
       const functions = sqlite.functions?.url ?? null;
-      const common = { directory, functions, clock, readWorkers, places };
+      const common = { directory, functions, clock, readWorkers, slots };
       return new ThreadedWork({ ...common, versions, main: main.share });
     },
   });

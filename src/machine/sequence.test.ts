@@ -5,7 +5,7 @@ import type { Entry } from '../raft/entry.ts';
 import { packBody } from './entry.ts';
 import { FIRST_STATE, Sequence } from './sequence.ts';
 
-const SAYS = {
+const FIELDS = {
   begins: true,
   ends: true,
   holds: false,
@@ -16,8 +16,8 @@ const SAYS = {
 };
 
 /** The next entry of a leader, in the log at `index`. */
-function append(leader: Sequence, index: number, says: Partial<typeof SAYS> = {}): Entry {
-  const data = leader.make(packBody(Uint8Array.of(index)), { ...SAYS, ...says });
+function append(leader: Sequence, index: number, fields: Partial<typeof FIELDS> = {}): Entry {
+  const data = leader.make(packBody(Uint8Array.of(index)), { ...FIELDS, ...fields });
   leader.added(index);
   return { index, term: 1, kind: 'normal', data };
 }

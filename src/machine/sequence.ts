@@ -25,16 +25,16 @@ export interface State {
 }
 
 /** The header fields that the caller supplies for a new entry. */
-export type Says = Omit<EntryHeader, 'base'>;
+export type Fields = Omit<EntryHeader, 'base'>;
 
 /** An entry that this node made; its index is known when it is in the log. */
-interface Own extends State, Pick<Says, 'holds' | 'replies' | 'rows'> {
+interface Own extends State, Pick<Fields, 'holds' | 'replies' | 'rows'> {
   index: Index;
   readonly isChange: boolean;
 }
 
 /** Describes how to apply a committed entry. */
-export interface Step extends Pick<Says, 'clockMs' | 'ends' | 'holds' | 'replies' | 'rows'> {
+export interface Step extends Pick<Fields, 'clockMs' | 'ends' | 'holds' | 'replies' | 'rows'> {
   /** Whether the entry changes the database. */
   readonly isChange: boolean;
   /** Changes to apply; null when the newest state has them already. */
@@ -105,10 +105,10 @@ export class Sequence {
   }
 
   /** Creates the next entry on top of the newest one. The caller must then call `added`. */
-  make(body: PackedBody, says: Says): Uint8Array {
-    const data = encodeEntry({ ...says, base: this.#tip.digest }, body);
+  make(body: PackedBody, fields: Fields): Uint8Array {
+    const data = encodeEntry({ ...fields, base: this.#tip.digest }, body);
     const isChange = body.bytes.length > 0;
-    const own = { ...says, index: 0, digest: digestOf(data), isChange };
+    const own = { ...fields, index: 0, digest: digestOf(data), isChange };
     this.#own.push(own);
     this.#tip = own;
     return data;

@@ -7,7 +7,7 @@ import type { KeptState } from '../pages/readers.ts';
 import { temporaryDirectory } from '../pages/state.suite.ts';
 import type { Finished } from '../replica/machine.ts';
 import { clock, TestNode, type TestNodeOptions, workOf } from './group.suite.ts';
-import { ThreadPlaces } from './thread-places.ts';
+import { ThreadSlots } from './thread-slots.ts';
 import { ThreadedWork } from './threaded-work.ts';
 
 const ENDLESS = 'WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n)';
@@ -19,8 +19,8 @@ function threadedNode(t: TestContext, given: Partial<TestNodeOptions> = {}): Tes
     makeLongWork: (versions, main) => {
       const functions = given.functions?.url ?? null;
       const common = { versions, main: main.share, functions, clock, readWorkers: 1 };
-      const places = new ThreadPlaces(99);
-      return new ThreadedWork({ ...common, places, directory: temporaryDirectory() });
+      const slots = new ThreadSlots(99);
+      return new ThreadedWork({ ...common, slots, directory: temporaryDirectory() });
     },
   });
   t.after(() => node.close());

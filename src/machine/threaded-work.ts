@@ -5,7 +5,7 @@ import { loadModule } from '../engine/module.ts';
 import type { SharedMainFile } from '../pages/main-file.ts';
 import type { PageVersions, SharedPages } from '../pages/versions.ts';
 import type { LongBackup, LongRead, LongWork, LongWrite, Written } from './long-work.ts';
-import type { ThreadPlaces } from './thread-places.ts';
+import type { ThreadSlots } from './thread-slots.ts';
 import { Threads } from './threads.ts';
 
 /** Page versions allow 64 reading threads, including the main thread and threads being stopped. */
@@ -52,13 +52,13 @@ export class ThreadedWork implements LongWork {
     readonly functions: string | null;
     readonly clock: Clock;
     readonly readWorkers: number;
-    readonly places: ThreadPlaces;
+    readonly slots: ThreadSlots;
   }) {
-    const { versions, main, directory, functions, clock, readWorkers, places } = options;
+    const { versions, main, directory, functions, clock, readWorkers, slots } = options;
     const common = {
       url: WORKER,
       clock,
-      places,
+      slots,
       tellsStart: true,
       keeps: () => false,
       waitingMax: WAITING_MAX,

@@ -3,7 +3,7 @@ import { test, type TestContext } from 'node:test';
 
 import { messageOf } from '../base/errors.ts';
 import { TestClock } from '../storage/harness.suite.ts';
-import { ThreadPlaces } from './thread-places.ts';
+import { ThreadSlots } from './thread-slots.ts';
 import { Threads } from './threads.ts';
 
 /** A worker that replies with its thread number, or exits, throws or spins on request. */
@@ -37,7 +37,7 @@ class Fixture {
       waitMsMax = 1e6,
       letsEnd = false,
       tellsStart = false,
-      places = new ThreadPlaces(99),
+      slots = new ThreadSlots(99),
     } = {},
   ) {
     this.threads = new Threads({
@@ -49,7 +49,7 @@ class Fixture {
       letsEnd,
       areLong: false,
       tellsStart,
-      places,
+      slots,
       keeps: (result) => result.startsWith('keep'),
       begin: () => {
         this.numbers.add(++this.#begun);
@@ -212,8 +212,8 @@ test('a thread stops after being idle for a minute', async (t) => {
 });
 
 test('an idle thread yields its slot to another database, unless it holds state', async (t) => {
-  const places = new ThreadPlaces(2);
-  const [idle, keeper, waiting] = [0, 1, 2].map(() => new Fixture(t, { places }));
+  const slots = new ThreadSlots(2);
+  const [idle, keeper, waiting] = [0, 1, 2].map(() => new Fixture(t, { slots }));
   assert(idle !== undefined && keeper !== undefined && waiting !== undefined);
   await idle.run('a');
   await keeper.run('keep');

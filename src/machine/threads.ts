@@ -3,7 +3,7 @@ import { Worker } from 'node:worker_threads';
 import type { Clock, Timer } from '../base/clock.ts';
 import { type ErrorCode, messageOf, QuorliteError } from '../base/errors.ts';
 import type { Settle } from '../base/settle.ts';
-import type { ThreadPlaces } from './thread-places.ts';
+import type { ThreadSlots } from './thread-slots.ts';
 
 /** How much longer than allowed a job may take before its thread is ended by force. */
 const GRACE_MS = 1000;
@@ -32,7 +32,7 @@ export type Answered<Result> =
 /** Options of `Threads`. */
 export interface ThreadsOptions<Result, WorkerData> {
   /** The thread limit shared by all databases. */
-  readonly places: ThreadPlaces;
+  readonly slots: ThreadSlots;
   /** Whether the thread still holds state after this result, so its slot must not be reclaimed. */
   readonly keeps: (result: Result) => boolean;
   /** The module that a thread runs. It answers each `Asked`, in order, with an `Answered`. */
@@ -59,7 +59,7 @@ export interface ThreadsOptions<Result, WorkerData> {
 }
 
 /** Ignores the outcome of a cancelled job. */
-const GIVEN_UP: Settle<never> = { resolve: () => {}, reject: () => {} };
+const CANCELLED: Settle<never> = { resolve: () => {}, reject: () => {} };
 
 /** How long a job may take. */
 export interface JobTime {
@@ -170,7 +170,7 @@ export class Threads<Message, Result, WorkerData> {
     const { settle } = job;
     timer?.cancel();
     this.#waiting.delete(job);
-    job.settle = GIVEN_UP;
+    job.settle = CANCELLED;
     settle.reject(error);
   }
 
@@ -187,8 +187,8 @@ export class Threads<Message, Result, WorkerData> {
     const takesLong = this.#takesLong;
     const waiting = [...this.#waiting].find(([{ isLong }]) => takesLong || !isLong);
     if (waiting === undefined) return;
-    const { places } = this.#options;
-    if (thread === undefined && !places.take(this.#tryAgain)) return;
+    const { slots } = this.#options;
+    if (thread === undefined && !slots.take(this.#tryAgain)) return;
     const [job, timer] = waiting;
     timer.cancel();
     this.#waiting.delete(job);
@@ -197,7 +197,7 @@ export class Threads<Message, Result, WorkerData> {
       thread ??= this.#start();
     } catch (error) {
       // The operating system could not create a thread.
-      places.free();
+      slots.free();
       job.settle.reject(QuorliteError.from(error, 'overloaded'));
       return;
     }
@@ -208,7 +208,7 @@ export class Threads<Message, Result, WorkerData> {
   }
 
   #give(thread: Thread<Message, Result, WorkerData>, job: Job<Message, Result>): void {
-    this.#options.places.works(thread);
+    this.#options.slots.markBusy(thread);
     thread.job = job;
     const timeoutMs = this.#time(thread, job);
     thread.worker.postMessage({ message: job.message, timeoutMs } satisfies Asked<Message>);
@@ -231,7 +231,7 @@ export class Threads<Message, Result, WorkerData> {
     job: Job<Message, Result>,
     timeoutMs: number,
   ): void {
-    if (job.settle === GIVEN_UP) {
+    if (job.settle === CANCELLED) {
       void this.#end(thread, stopping());
       return;
     }
@@ -297,8 +297,8 @@ export class Threads<Message, Result, WorkerData> {
     thread.timer?.cancel();
     const end = (): void => void this.#end(thread, stopping());
     thread.timer = clock.after(IDLE_MS, end);
-    const { places, keeps } = this.#options;
-    if (!('result' in answered && keeps(answered.result))) places.rests(thread, end);
+    const { slots, keeps } = this.#options;
+    if (!('result' in answered && keeps(answered.result))) slots.markIdle(thread, end);
     this.#next();
     if ('result' in answered) job.settle.resolve(answered.result);
     else job.settle.reject(new QuorliteError(answered.code, answered.error));
@@ -311,11 +311,11 @@ export class Threads<Message, Result, WorkerData> {
     const { job, worker, data, timer } = thread;
     thread.job = null;
     timer?.cancel();
-    this.#options.places.works(thread);
+    this.#options.slots.markBusy(thread);
     this.#next();
     job?.settle.reject(error);
     await worker.terminate();
-    this.#options.places.free();
+    this.#options.slots.free();
     this.#options.end(data);
   }
 }

@@ -3,8 +3,8 @@ import type { Heap } from '../engine/files.ts';
 import { Draft } from './draft.ts';
 import { PageIndex, makeIndex } from './page-index.ts';
 import type { PageReader } from './page-reader.ts';
-import { Places } from './places.ts';
 import { DETACHED_SETTINGS, type FixedSettings } from './settings.ts';
+import { Slots } from './slots.ts';
 import { WriterFile } from './writer-file.ts';
 
 /** Options of `DetachedWriter`. */
@@ -39,23 +39,23 @@ const COUNTER_AT = 24;
  *     reader.end();
  */
 export class DetachedWriter {
-  readonly #places: Places;
+  readonly #slots: Slots;
   readonly #draft: Draft;
   readonly #reader: PageReader;
   #file: DetachedFile | null = null;
 
   constructor({ reader, spillPath, memory }: DetachedWriterOptions) {
-    this.#places = new Places({ memory, spillPath }, new PageIndex(makeIndex()), {
+    this.#slots = new Slots({ memory, spillPath }, new PageIndex(makeIndex()), {
       evict: () => false,
-      vacate: (place) => this.#draft.spill(place),
+      vacate: (slot) => this.#draft.spill(slot),
       // No other thread reads these pages, so unused ones are freed immediately.
       reclaim: () => {},
-      insist: () => {},
+      forceFree: () => {},
     });
-    this.#places.contents.spill.isPrivate = true;
-    this.#draft = new Draft(this.#places, {
+    this.#slots.contents.spill.isPrivate = true;
+    this.#draft = new Draft(this.#slots, {
       read: reader.read.bind(reader),
-      placeOf: () => 0,
+      slotOf: () => 0,
     });
     this.#reader = reader;
   }
@@ -80,7 +80,7 @@ export class DetachedWriter {
     for (;;) {
       const body = this.#draft.seal(bytesMax);
       if (body.length === 0) return;
-      this.#draft.release((_page, place) => this.#places.free(place));
+      this.#draft.release((_page, slot) => this.#slots.free(slot));
       yield body;
     }
   }
@@ -88,7 +88,7 @@ export class DetachedWriter {
   /** Discards the written pages, and removes the temporary file. */
   end(): void {
     this.#draft.restart(0);
-    this.#places.contents.spill.close();
+    this.#slots.contents.spill.close();
   }
 }
 

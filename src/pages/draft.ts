@@ -2,7 +2,7 @@ import { assert } from '../base/assert.ts';
 import { DamagedPage, PAGE_BYTES } from './base-file.ts';
 import { BodyWriter } from './body.ts';
 import { pageOf } from './page-view.ts';
-import { PLACE, type Places } from './places.ts';
+import { SLOT, type Slots } from './slots.ts';
 
 /** Fixed cost of applying one page, in bytes copied. It limits bodies of many tiny changes. */
 const PAGE_COST_BYTES = 1024;
@@ -12,7 +12,7 @@ export interface DraftBase {
   /** Copies part of a page, as `PageView.read` does. */
   read(offset: number, length: number, into: Uint8Array, at: number): void;
   /** Returns the slot that holds the page, or 0 if there is none. */
-  placeOf(page: number): number;
+  slotOf(page: number): number;
 }
 
 /**
@@ -22,7 +22,7 @@ export interface DraftBase {
 export class Draft {
   /** Current number of pages in the file. */
   pageCount = 0;
-  readonly #places: Places;
+  readonly #slots: Slots;
   readonly #base: DraftBase;
   readonly #body: BodyWriter;
   /** Maps each changed page to the slot that holds its content. */
@@ -35,10 +35,10 @@ export class Draft {
   /** Counts failed writes. Even a rollback may have failed, so the draft is then inconsistent. */
   #failures = 0;
 
-  constructor(places: Places, base: DraftBase) {
-    this.#places = places;
+  constructor(slots: Slots, base: DraftBase) {
+    this.#slots = slots;
     this.#base = base;
-    this.#body = new BodyWriter(places.contents.bytes.buffer as SharedArrayBuffer);
+    this.#body = new BodyWriter(slots.contents.bytes.buffer as SharedArrayBuffer);
   }
 
   /** Whether no page was written. */
@@ -48,7 +48,7 @@ export class Draft {
 
   /** Discards all changes and restarts on a base of `pageCount` pages. */
   restart(pageCount: number): void {
-    for (const place of this.#changed.values()) this.#places.free(place);
+    for (const slot of this.#changed.values()) this.#slots.free(slot);
     this.#changed.clear();
     this.#unsealed.length = 0;
     this.#sealed.length = 0;
@@ -60,19 +60,19 @@ export class Draft {
   /** Copies `length` bytes from `offset` on, which lie in one page of the file. */
   read(offset: number, length: number, into: Uint8Array, at: number): void {
     const page = pageOf(offset);
-    const place = this.#changed.get(page);
-    if (place !== undefined) {
-      this.#places.contents.read(place * PAGE_BYTES + (offset % PAGE_BYTES), length, into, at);
+    const slot = this.#changed.get(page);
+    if (slot !== undefined) {
+      this.#slots.contents.read(slot * PAGE_BYTES + (offset % PAGE_BYTES), length, into, at);
     } else if (page > this.#keptPages) into.fill(0, at, at + length);
     else this.#base.read(offset, length, into, at);
   }
 
   /** Writes `page`, copying its content from offset `at` of `from`. */
   write(page: number, from: Buffer, at: number): void {
-    const { bytes } = this.#places.contents;
+    const { bytes } = this.#slots.contents;
     this.#failures++;
-    const place = this.#placeFor(page);
-    from.copy(bytes, place * PAGE_BYTES, at, at + PAGE_BYTES);
+    const slot = this.#slotFor(page);
+    from.copy(bytes, slot * PAGE_BYTES, at, at + PAGE_BYTES);
     this.#failures--;
   }
 
@@ -81,33 +81,33 @@ export class Draft {
    * in memory, in bytes.
    */
   edit(page: number, isNew: boolean): number {
-    const { bytes } = this.#places.contents;
-    const start = this.#placeFor(page) * PAGE_BYTES;
+    const { bytes } = this.#slots.contents;
+    const start = this.#slotFor(page) * PAGE_BYTES;
     if (isNew) bytes.fill(0, start, start + PAGE_BYTES);
     else this.#base.read((page - 1) * PAGE_BYTES, PAGE_BYTES, bytes, start);
     return start;
   }
 
   truncate(pageCount: number): void {
-    for (const [page, place] of this.#changed) {
+    for (const [page, slot] of this.#changed) {
       if (page <= pageCount) continue;
-      this.#places.free(place);
+      this.#slots.free(slot);
       this.#changed.delete(page);
     }
     this.#keptPages = Math.min(this.#keptPages, pageCount);
     this.pageCount = pageCount;
   }
 
-  /** The place of the content that was written for `page`; 0 if there is none. */
-  placeOf(page: number): number {
+  /** The slot of the content that was written for `page`; 0 if there is none. */
+  slotOf(page: number): number {
     return this.#changed.get(page) ?? 0;
   }
 
   /** Moves a page of this draft from memory to the temporary file. */
-  spill(place: number): void {
-    const to = this.#places.spill(place);
-    this.#changed.set(this.#places.pageIn(place), to);
-    this.#places.free(place);
+  spill(slot: number): void {
+    const to = this.#slots.spill(slot);
+    this.#changed.set(this.#slots.pageIn(slot), to);
+    this.#slots.free(slot);
   }
 
   /**
@@ -122,25 +122,25 @@ export class Draft {
       for (const page of this.#changed.keys()) this.#unsealed.push(page);
       this.#unsealed.sort((a, b) => b - a);
     }
-    const places = this.#places;
+    const slots = this.#slots;
     while (this.#body.length + this.#sealed.length * PAGE_COST_BYTES < bytesMax) {
       const page = this.#unsealed.pop();
       if (page === undefined) break;
-      const place = this.placeOf(page);
-      if (this.#body.add(page, this.#loadBase(page), places.load(place, PLACE.new))) {
+      const slot = this.slotOf(page);
+      if (this.#body.add(page, this.#loadBase(page), slots.load(slot, SLOT.new))) {
         this.#sealed.push(page);
       } else {
         this.#changed.delete(page);
-        places.free(place);
+        slots.free(slot);
       }
     }
     return this.#body.take();
   }
 
   /** Passes each page of the last body to `take`, which then owns its slot. */
-  release(take: (page: number, place: number) => void): void {
+  release(take: (page: number, slot: number) => void): void {
     for (const page of this.#sealed) {
-      take(page, this.placeOf(page));
+      take(page, this.slotOf(page));
       this.#changed.delete(page);
     }
     this.#sealed.length = 0;
@@ -148,27 +148,27 @@ export class Draft {
   }
 
   /** Passes every changed page to `take`, which then owns its slot. */
-  releaseAll(take: (page: number, place: number) => void): void {
+  releaseAll(take: (page: number, slot: number) => void): void {
     for (const page of this.#changed.keys()) this.#sealed.push(page);
     this.release(take);
   }
 
   /** Returns a memory slot for the new content of `page`. The slot is not initialized. */
-  #placeFor(page: number): number {
+  #slotFor(page: number): number {
     assert(
       this.#unsealed.length + this.#sealed.length === 0,
       () => `Page ${page} was written while an entry was being sealed`,
     );
-    const places = this.#places;
-    const old = this.placeOf(page);
-    if (old !== 0 && places.isMemory(old)) return places.load(old, old);
-    const place = places.take(page);
+    const slots = this.#slots;
+    const old = this.slotOf(page);
+    if (old !== 0 && slots.isMemory(old)) return slots.load(old, old);
+    const slot = slots.take(page);
     // Allocating the slot may have moved the old content to the temporary file.
-    const moved = this.placeOf(page);
-    this.#changed.set(page, place);
-    if (moved !== 0) places.free(moved);
+    const moved = this.slotOf(page);
+    this.#changed.set(page, slot);
+    if (moved !== 0) slots.free(moved);
     this.pageCount = Math.max(this.pageCount, page);
-    return place;
+    return slot;
   }
 
   /**
@@ -177,17 +177,17 @@ export class Draft {
    */
   #loadBase(page: number): number {
     if (page > this.#keptPages) return 0;
-    const place = this.#base.placeOf(page);
-    if (place !== 0) return this.#places.load(place, PLACE.old);
-    const { bytes } = this.#places.contents;
+    const slot = this.#base.slotOf(page);
+    if (slot !== 0) return this.#slots.load(slot, SLOT.old);
+    const { bytes } = this.#slots.contents;
     const offset = (page - 1) * PAGE_BYTES;
     try {
-      this.#base.read(offset, PAGE_BYTES, bytes, PLACE.old * PAGE_BYTES);
+      this.#base.read(offset, PAGE_BYTES, bytes, SLOT.old * PAGE_BYTES);
     } catch (error) {
       if (error instanceof DamagedPage) return 0;
       throw error;
     }
-    return PLACE.old;
+    return SLOT.old;
   }
 
   /**

@@ -20,7 +20,7 @@ const TIMEOUT = { timeout: (SECONDS + 60) * 1000 };
 const ROUNDS_MIN = 10;
 
 const MIB = 2 ** 20;
-const ROOMY = {
+const LARGE_LIMITS = {
   memoryBytes: 64 * MIB,
   spillBytesMax: 1024 * MIB,
   bodyBytesMax: Number.POSITIVE_INFINITY,
@@ -33,13 +33,13 @@ test(
   'PageVersions gives every reader one state, and every node the same pages',
   TIMEOUT,
   async () => {
-    await hammer(ROOMY);
+    await hammer(LARGE_LIMITS);
   },
 );
 
 test('PageVersions stays consistent when memory is full', TIMEOUT, async () => {
   const { spilledBytes } = await hammer({
-    ...ROOMY,
+    ...LARGE_LIMITS,
     memoryBytes: MIB / 4,
     // A reader can lose its pin if its thread is descheduled during a lookup.
     mayBeLate: true,
@@ -53,7 +53,12 @@ test(
   'PageVersions fails the oldest readers when the temporary file is full too',
   TIMEOUT,
   async () => {
-    await hammer({ ...ROOMY, memoryBytes: MIB / 4, spillBytesMax: MIB / 4, mayBeLate: true });
+    await hammer({
+      ...LARGE_LIMITS,
+      memoryBytes: MIB / 4,
+      spillBytesMax: MIB / 4,
+      mayBeLate: true,
+    });
   },
 );
 

@@ -8,18 +8,18 @@ export interface SharedContents {
 }
 
 /**
- * Page contents by slot number. Slots below `memoryPlaces` are in shared memory, the others in a
+ * Page contents by slot number. Slots below `memorySlots` are in shared memory, the others in a
  * temporary file. A *position* is the slot number times 4096 plus an offset in the page.
  */
 export class PageContents {
-  readonly memoryPlaces: number;
+  readonly memorySlots: number;
   /** The pages in memory, one after the other. */
   readonly bytes: Buffer;
-  /** The pages that are not in memory; position 0 there belongs to the place `memoryPlaces`. */
+  /** The pages that are not in memory; position 0 there belongs to the slot `memorySlots`. */
   readonly spill: SpillFile;
 
   constructor({ memory, spillPath }: SharedContents) {
-    this.memoryPlaces = memory.byteLength / PAGE_BYTES;
+    this.memorySlots = memory.byteLength / PAGE_BYTES;
     this.bytes = Buffer.from(memory);
     this.spill = new SpillFile(spillPath);
   }

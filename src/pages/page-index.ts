@@ -2,7 +2,7 @@
  * An index of the versions of each page, in shared memory. One thread, the owner, changes it; any
  * thread reads it without locks.
  *
- * Each page version is stored in a numbered *slot*; see `places.ts`. `heads` holds the slot of the
+ * Each page version is stored in a numbered *slot*; see `slots.ts`. `heads` holds the slot of the
  * newest version of each page, or 0. A slot's record points to the next older version.
  *
  * A record is complete before `Atomics.store` links its slot. Even after unlinking, it stays
@@ -18,13 +18,13 @@ import { assert } from '../base/assert.ts';
 export const PAGES_MAX: number = 2 ** 24;
 
 /** Maximum number of slots in memory and in the temporary file together: 128 GiB. */
-const PLACES_MAX = 2 ** 25;
+const SLOTS_MAX = 2 ** 25;
 
-/** A record has two doubles (version, witness) and three integers (older slot, page, saved). */
+/** A record: two doubles (version, retainingPin) and three integers (older slot, page, saved). */
 const RECORD_BYTES = 32;
 const DOUBLES = RECORD_BYTES / 8;
 const INTEGERS = RECORD_BYTES / 4;
-const WITNESS = 1;
+const RETAINING_PIN = 1;
 const OLDER = 4;
 const PAGE = 5;
 const SAVED = 6;
@@ -39,7 +39,7 @@ export interface SharedIndex {
 export function makeIndex(): SharedIndex {
   return {
     heads: new SharedArrayBuffer(4096, { maxByteLength: 4 * (PAGES_MAX + 1) }),
-    records: new SharedArrayBuffer(4096, { maxByteLength: RECORD_BYTES * PLACES_MAX }),
+    records: new SharedArrayBuffer(4096, { maxByteLength: RECORD_BYTES * SLOTS_MAX }),
   };
 }
 
@@ -57,14 +57,14 @@ export class PageIndex {
     this.#integers = new Int32Array(share.records, 0, 0);
   }
 
-  /** The place of the newest version of `page` that is at most `version`; 0 if there is none. */
+  /** The slot of the newest version of `page` that is at most `version`; 0 if there is none. */
   find(page: number, version: number): number {
-    let place = this.head(page);
-    while (place !== 0 && this.version(place) > version) place = this.older(place);
-    return place;
+    let slot = this.head(page);
+    while (slot !== 0 && this.version(slot) > version) slot = this.older(slot);
+    return slot;
   }
 
-  /** The place of the newest version of all; 0 if there is none. */
+  /** The slot of the newest version of all; 0 if there is none. */
   head(page: number): number {
     if (page >= this.#heads.length) {
       this.#refresh();
@@ -73,103 +73,103 @@ export class PageIndex {
     return Atomics.load(this.#heads, page);
   }
 
-  version(place: number): number {
-    if (place * DOUBLES >= this.#doubles.length) this.#refresh();
-    return this.#doubles[place * DOUBLES] ?? 0;
+  version(slot: number): number {
+    if (slot * DOUBLES >= this.#doubles.length) this.#refresh();
+    return this.#doubles[slot * DOUBLES] ?? 0;
   }
 
-  /** The place of the next older version of the same page; 0 if there is none. */
-  older(place: number): number {
-    return Atomics.load(this.#integers, place * INTEGERS + OLDER);
+  /** The slot of the next older version of the same page; 0 if there is none. */
+  older(slot: number): number {
+    return Atomics.load(this.#integers, slot * INTEGERS + OLDER);
   }
 
   // Only the owner thread may use the members below.
 
-  /** The page whose content lies in `place`; 0 for an unused place. */
-  page(place: number): number {
-    return this.#integers[place * INTEGERS + PAGE] ?? 0;
+  /** The page whose content lies in `slot`; 0 for an unused slot. */
+  page(slot: number): number {
+    return this.#integers[slot * INTEGERS + PAGE] ?? 0;
   }
 
-  setPage(place: number, page: number): void {
-    if (place * DOUBLES >= this.#doubles.length) {
-      grow(this.share.records, (place + 1) * RECORD_BYTES);
+  setPage(slot: number, page: number): void {
+    if (slot * DOUBLES >= this.#doubles.length) {
+      grow(this.share.records, (slot + 1) * RECORD_BYTES);
       this.#refresh();
     }
-    this.#integers[place * INTEGERS + PAGE] = page;
+    this.#integers[slot * INTEGERS + PAGE] = page;
   }
 
   /** Whether main.db has the same content. */
-  isSaved(place: number): boolean {
-    return this.#integers[place * INTEGERS + SAVED] === 1;
+  isSaved(slot: number): boolean {
+    return this.#integers[slot * INTEGERS + SAVED] === 1;
   }
 
-  setSaved(place: number, saved: boolean): void {
-    this.#integers[place * INTEGERS + SAVED] = saved ? 1 : 0;
+  setSaved(slot: number, saved: boolean): void {
+    this.#integers[slot * INTEGERS + SAVED] = saved ? 1 : 0;
   }
 
-  /** The pinned version that keeps this place from being freed; -1 if none was noted. */
-  witness(place: number): number {
-    return this.#doubles[place * DOUBLES + WITNESS] ?? 0;
+  /** The pinned version that keeps this slot from being freed; -1 if none was noted. */
+  retainingPin(slot: number): number {
+    return this.#doubles[slot * DOUBLES + RETAINING_PIN] ?? 0;
   }
 
-  setWitness(place: number, version: number): void {
-    this.#doubles[place * DOUBLES + WITNESS] = version;
+  setRetainingPin(slot: number, version: number): void {
+    this.#doubles[slot * DOUBLES + RETAINING_PIN] = version;
   }
 
-  /** Makes the content of `place` the newest version of its page. */
-  link(place: number, version: number): void {
-    const page = this.page(place);
+  /** Makes the content of `slot` the newest version of its page. */
+  link(slot: number, version: number): void {
+    const page = this.page(slot);
     if (page >= this.#heads.length) {
       grow(this.share.heads, (page + 1) * 4);
       this.#refresh();
     }
-    this.#describe(place, version, this.head(page));
-    Atomics.store(this.#heads, page, place);
+    this.#describe(slot, version, this.head(page));
+    Atomics.store(this.#heads, page, slot);
   }
 
-  /** Makes the content of `place` the oldest version of its page, older than any pin. */
-  linkOldest(place: number): void {
-    const head = this.head(this.page(place));
+  /** Makes the content of `slot` the oldest version of its page, older than any pin. */
+  linkOldest(slot: number): void {
+    const head = this.head(this.page(slot));
     if (head === 0) {
-      this.link(place, 0);
+      this.link(slot, 0);
       return;
     }
-    this.#describe(place, 0, 0);
+    this.#describe(slot, 0, 0);
     let last = head;
     for (let older = head; older !== 0; older = this.older(older)) last = older;
-    Atomics.store(this.#integers, last * INTEGERS + OLDER, place);
+    Atomics.store(this.#integers, last * INTEGERS + OLDER, slot);
   }
 
-  /** Removes `place` from its page's version list. Readers may still be using it. */
-  unlink(place: number): void {
-    this.#redirect(place, this.older(place));
+  /** Removes `slot` from its page's version list. Readers may still be using it. */
+  unlink(slot: number): void {
+    this.#redirect(slot, this.older(slot));
   }
 
-  /** Replaces `place` with the slot `by` in its page's version list. */
-  replace(place: number, by: number): void {
-    this.#describe(by, this.version(place), this.older(place));
-    this.setWitness(by, this.witness(place));
-    this.setSaved(by, this.isSaved(place));
-    this.#redirect(place, by);
+  /** Replaces `slot` with the slot `by` in its page's version list. */
+  replace(slot: number, by: number): void {
+    this.#describe(by, this.version(slot), this.older(slot));
+    this.setRetainingPin(by, this.retainingPin(slot));
+    this.setSaved(by, this.isSaved(slot));
+    this.#redirect(slot, by);
   }
 
-  #describe(place: number, version: number, older: number): void {
-    this.#doubles[place * DOUBLES] = version;
-    Atomics.store(this.#integers, place * INTEGERS + OLDER, older);
-    this.setWitness(place, -1);
-    this.setSaved(place, false);
+  #describe(slot: number, version: number, older: number): void {
+    this.#doubles[slot * DOUBLES] = version;
+    Atomics.store(this.#integers, slot * INTEGERS + OLDER, older);
+    this.setRetainingPin(slot, -1);
+    this.setSaved(slot, false);
   }
 
-  /** Changes the link that points to `place` so that it points to `to`. */
-  #redirect(place: number, to: number): void {
-    const page = this.page(place);
+  /** Changes the link that points to `slot` so that it points to `to`. */
+  #redirect(slot: number, to: number): void {
+    const page = this.page(slot);
     let newer = this.head(page);
-    if (newer === place) {
+    if (newer === slot) {
       Atomics.store(this.#heads, page, to);
       return;
     }
-    for (let next = this.older(newer); next !== place; next = this.older(newer)) {
-      assert(next !== 0, () => `Place ${place} is not a version of page ${page}`);
+    for (let next = this.older(newer); next !== slot; next = this.older(newer)) {
+      assert(next !== 0, () => `Slot ${slot} is not a version of page ${page}`);
       newer = next;
     }
     Atomics.store(this.#integers, newer * INTEGERS + OLDER, to);

@@ -53,9 +53,9 @@ export class PageView {
     const page = pageOf(offset);
     this.#guard.enter(page);
     try {
-      const place = this.#index.find(page, this.version);
-      if (place === 0) return false;
-      this.#contents.read(place * PAGE_BYTES + (offset % PAGE_BYTES), length, into, at);
+      const slot = this.#index.find(page, this.version);
+      if (slot === 0) return false;
+      this.#contents.read(slot * PAGE_BYTES + (offset % PAGE_BYTES), length, into, at);
       return true;
     } finally {
       this.#guard.leave();

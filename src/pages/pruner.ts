@@ -1,14 +1,14 @@
 import type { PageIndex } from './page-index.ts';
 import { Pins } from './pins.ts';
-import type { Places } from './places.ts';
 import { Quarantine } from './quarantine.ts';
 import type { Readers, State } from './readers.ts';
+import type { Slots } from './slots.ts';
 
 /** Options of `Pruner`. */
 export interface PrunerOptions {
   readonly index: PageIndex;
   readonly readers: Readers;
-  readonly places: Places;
+  readonly slots: Slots;
 }
 
 /**
@@ -19,18 +19,18 @@ export class Pruner {
   readonly pins: Pins;
   readonly #index: PageIndex;
   readonly #readers: Readers;
-  readonly #places: Places;
+  readonly #slots: Slots;
   readonly #quarantine: Quarantine;
   #committed: State = { version: 0, pageCount: 0 };
   /** Pages with an old version, keyed by the oldest pin that sees that version. */
   readonly #held = new Map<number, number[]>();
 
-  constructor({ index, readers, places }: PrunerOptions) {
+  constructor({ index, readers, slots }: PrunerOptions) {
     this.pins = new Pins(readers);
     this.#index = index;
     this.#readers = readers;
-    this.#places = places;
-    this.#quarantine = new Quarantine(readers, (place) => places.free(place));
+    this.#slots = slots;
+    this.#quarantine = new Quarantine(readers, (slot) => slots.free(slot));
   }
 
   /** Sets the committed state, and refreshes the list of pins. */
@@ -43,38 +43,38 @@ export class Pruner {
   prune(page: number): void {
     const index = this.#index;
     const { version: committed, pageCount } = this.#committed;
-    let place = index.find(page, committed);
+    let slot = index.find(page, committed);
     let until = Number.POSITIVE_INFINITY;
     let oldest = 0;
-    while (place !== 0) {
-      const older = index.older(place);
-      const version = index.version(place);
+    while (slot !== 0) {
+      const older = index.older(slot);
+      const version = index.version(slot);
       const pin = this.pins.find(page, version, until);
-      if (pin === -1) this.remove(place);
+      if (pin === -1) this.remove(slot);
       else {
         // The newest version needs no tracking: it is pruned when a newer one is committed.
-        if (until !== Number.POSITIVE_INFINITY || page > pageCount) this.#hold(page, place, pin);
-        oldest = place;
+        if (until !== Number.POSITIVE_INFINITY || page > pageCount) this.#hold(page, slot, pin);
+        oldest = slot;
       }
       until = version;
-      place = older;
+      slot = older;
     }
     // Reading main.db takes no longer than reading the temporary file.
-    if (oldest !== 0 && !this.#places.isMemory(oldest) && index.isSaved(oldest)) {
+    if (oldest !== 0 && !this.#slots.isMemory(oldest) && index.isSaved(oldest)) {
       this.remove(oldest);
     }
   }
 
   /** Removes a version from the index. Its slot is freed once no reader is using it. */
-  remove(place: number): void {
-    this.#index.unlink(place);
-    this.retire(place);
+  remove(slot: number): void {
+    this.#index.unlink(slot);
+    this.retire(slot);
   }
 
   /** Like `remove`, for a slot that is already unlinked from the index. */
-  retire(place: number): void {
-    this.#quarantine.add(place, this.#index.page(place));
-    this.#index.setPage(place, 0);
+  retire(slot: number): void {
+    this.#quarantine.add(slot, this.#index.page(slot));
+    this.#index.setPage(slot, 0);
   }
 
   /** Frees the versions that were kept for pins that have since been released. */
@@ -88,21 +88,21 @@ export class Pruner {
   }
 
   /** Frees the slots of all removed versions, even if a reader is stuck in a lookup. */
-  insist(): void {
-    this.#quarantine.insist();
+  forceFree(): void {
+    this.#quarantine.forceFree();
   }
 
   /**
    * Revokes the readers' pins on the oldest state that keeps old versions alive. Skips states that
    * the owner thread has pinned. Returns false if there is no such state.
    */
-  expelOldest(): boolean {
+  revokeOldest(): boolean {
     let oldest = Number.POSITIVE_INFINITY;
     for (const pin of this.#held.keys()) {
       if (pin < oldest && pin !== this.#committed.version && !this.pins.isOwned(pin)) oldest = pin;
     }
     if (oldest === Number.POSITIVE_INFINITY) return false;
-    this.#readers.expel(oldest, oldest);
+    this.#readers.revoke(oldest, oldest);
     this.observe(this.#committed);
     this.reclaim();
     return true;
@@ -112,14 +112,14 @@ export class Pruner {
    * Revokes the readers' pins on all states before `version`. Throws `reason` instead if the owner
    * thread has pinned such a state.
    */
-  expelBefore(version: number, reason: Error): void {
+  revokeBefore(version: number, reason: Error): void {
     if (this.pins.isOwnedBefore(version)) throw reason;
-    this.#readers.expel(0, version - 1);
+    this.#readers.revoke(0, version - 1);
   }
 
-  #hold(page: number, place: number, pin: number): void {
-    if (this.#index.witness(place) === pin) return;
-    this.#index.setWitness(place, pin);
+  #hold(page: number, slot: number, pin: number): void {
+    if (this.#index.retainingPin(slot) === pin) return;
+    this.#index.setRetainingPin(slot, pin);
     const pages = this.#held.get(pin);
     if (pages === undefined) this.#held.set(pin, [page]);
     else pages.push(page);

@@ -1,6 +1,6 @@
 import type { Readers } from './readers.ts';
 
-/** Number of checks after which `insist` revokes pins. A lookup normally takes microseconds. */
+/** Number of checks after which `forceFree` revokes pins. A lookup normally takes microseconds. */
 const LOOKS_MAX = 1000;
 
 /**
@@ -9,44 +9,44 @@ const LOOKS_MAX = 1000;
  */
 export class Quarantine {
   readonly #readers: Readers;
-  readonly #free: (place: number) => void;
-  readonly #places: number[] = [];
-  /** The page that each place belonged to. */
+  readonly #free: (slot: number) => void;
+  readonly #slots: number[] = [];
+  /** The page that each slot belonged to. */
   readonly #pages: number[] = [];
 
-  constructor(readers: Readers, free: (place: number) => void) {
+  constructor(readers: Readers, free: (slot: number) => void) {
     this.#readers = readers;
     this.#free = free;
   }
 
   /** Adds a slot of `page`. It must already be unlinked, so that new lookups cannot find it. */
-  add(place: number, page: number): void {
-    this.#places.push(place);
+  add(slot: number, page: number): void {
+    this.#slots.push(slot);
     this.#pages.push(page);
   }
 
-  /** Frees the places that no reader can be looking at. */
+  /** Frees the slots that no reader can be looking at. */
   release(): void {
-    const count = this.#places.length;
+    const count = this.#slots.length;
     if (count === 0) return;
     const lookups = this.#readers.lookups();
     let kept = 0;
     for (let i = 0; i < count; i++) {
-      const place = this.#places[i] ?? 0;
+      const slot = this.#slots[i] ?? 0;
       const page = this.#pages[i] ?? 0;
       if (lookups.includes(page)) {
-        this.#places[kept] = place;
+        this.#slots[kept] = slot;
         this.#pages[kept++] = page;
-      } else this.#free(place);
+      } else this.#free(slot);
     }
-    this.#places.length = kept;
+    this.#slots.length = kept;
     this.#pages.length = kept;
   }
 
-  /** Frees all places. Readers that do not end their lookups in time lose their pins. */
-  insist(): void {
-    for (let looks = 1; this.#places.length > 0; looks++) {
-      if (looks % LOOKS_MAX === 0) this.#readers.expelLookups(this.#pages);
+  /** Frees all slots. Readers that do not end their lookups in time lose their pins. */
+  forceFree(): void {
+    for (let looks = 1; this.#slots.length > 0; looks++) {
+      if (looks % LOOKS_MAX === 0) this.#readers.revokeLookups(this.#pages);
       this.release();
     }
   }

@@ -67,7 +67,7 @@ export class RangeWriter {
   }
 
   /**
-   * Writes the ranges that turn the page at the place `before` into the one at `after`, after
+   * Writes the ranges that turn the page at the slot `before` into the one at `after`, after
    * `reserve`. False if the pages are equal.
    */
   difference(before: number, after: number): boolean {

@@ -9,7 +9,7 @@
  * every later commit sees the pin before it frees anything. Otherwise the reader starts again.
  *
  * **Lookups.** Before a reader looks for a page in the index, it stores the page's number in its
- * word LOOKUP, and 0 after it has copied the page. A place that was unlinked can be used again once
+ * word LOOKUP, and 0 after it has copied the page. A slot that was unlinked can be used again once
  * no reader is seen looking for its page.
  *
  * **Revocation.** The owner can revoke a pin: it replaces the transaction's number by 0. The reader
@@ -101,7 +101,7 @@ export class Readers {
   }
 
   /** Revokes the pins of all readers on versions `from` to `to`, inclusive. */
-  expel(from: number, to: number): void {
+  revoke(from: number, to: number): void {
     for (const number of this.#numbers) {
       const line = lineOf(number);
       const word = line * LINE_WORDS + TRANSACTION;
@@ -125,7 +125,7 @@ export class Readers {
   }
 
   /** Revokes the pins of all readers that are looking up one of `pages`. */
-  expelLookups(pages: readonly number[]): void {
+  revokeLookups(pages: readonly number[]): void {
     for (const number of this.#numbers) {
       const word = lineOf(number) * LINE_WORDS;
       const transaction = Atomics.load(this.#words, word + TRANSACTION);

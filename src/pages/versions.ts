@@ -8,10 +8,10 @@ import type { SharedContents } from './page-contents.ts';
 import { PAGES_MAX, PageIndex, type SharedIndex, makeIndex } from './page-index.ts';
 import { NO_GUARD, PageView } from './page-view.ts';
 import type { Pin } from './pins.ts';
-import { Places } from './places.ts';
 import { Pruner } from './pruner.ts';
 import { type KeptState, ReaderPin, Readers, type State } from './readers.ts';
 import { WRITER_SETTINGS } from './settings.ts';
+import { Slots } from './slots.ts';
 import { WriterFile } from './writer-file.ts';
 
 /** Options of `PageVersions`. */
@@ -68,7 +68,7 @@ export class PageVersions {
   readonly readers: Readers = new Readers();
   readonly #base: BaseFile;
   readonly #index: PageIndex;
-  readonly #places: Places;
+  readonly #slots: Slots;
   readonly #pruner: Pruner;
   readonly #newest: PageView;
   readonly #view: PageView;
@@ -97,20 +97,20 @@ export class PageVersions {
     };
     this.#base = base;
     this.#index = new PageIndex(this.share);
-    this.#places = new Places(this.share, this.#index, {
+    this.#slots = new Slots(this.share, this.#index, {
       reclaim: () => this.#reclaim(),
-      evict: (place) => this.#evict(place),
-      vacate: (place) => this.#vacate(place),
-      insist: () => this.#pruner.insist(),
+      evict: (slot) => this.#evict(slot),
+      vacate: (slot) => this.#vacate(slot),
+      forceFree: () => this.#pruner.forceFree(),
     });
-    const { contents } = this.#places;
-    this.#pruner = new Pruner({ index: this.#index, readers: this.readers, places: this.#places });
+    const { contents } = this.#slots;
+    this.#pruner = new Pruner({ index: this.#index, readers: this.readers, slots: this.#slots });
     const sources = { index: this.#index, contents, base };
     this.#newest = new PageView(sources, NO_GUARD);
     this.#view = new PageView(sources, NO_GUARD);
-    this.#draft = new Draft(this.#places, {
+    this.#draft = new Draft(this.#slots, {
       read: this.#newest.read.bind(this.#newest),
-      placeOf: (page) => this.#index.head(page),
+      slotOf: (page) => this.#index.head(page),
     });
     this.#spilledMax = Math.floor(spillBytesMax / PAGE_BYTES);
     this.#committed = { version: committed, pageCount: base.pageCount };
@@ -180,9 +180,9 @@ export class PageVersions {
     try {
       while (!reader.isAtEnd) {
         reader.next();
-        reader.apply(this.#places.contents.bytes, draft.edit(reader.page, reader.isNew));
+        reader.apply(this.#slots.contents.bytes, draft.edit(reader.page, reader.isNew));
       }
-      const first = draft.placeOf(1);
+      const first = draft.slotOf(1);
       if (first !== 0 && this.#pageCountIn(first) > PAGES_MAX) {
         throw new QuorliteError('corrupt', malformed);
       }
@@ -210,7 +210,7 @@ export class PageVersions {
       if (this.#index.head(page) !== 0) this.#pruner.prune(page);
     }
     this.#pruner.reclaim();
-    this.#places.trim();
+    this.#slots.trim();
   }
 
   /**
@@ -220,7 +220,7 @@ export class PageVersions {
   dropAfter(version: number): void {
     const { version: committed } = this.#committed;
     assert(version >= committed, () => `Version ${committed} is committed: ${version} is too old`);
-    this.readers.expel(version + 1, Number.POSITIVE_INFINITY);
+    this.readers.revoke(version + 1, Number.POSITIVE_INFINITY);
     while (this.#last.version > version) {
       for (const page of this.#entries.pop()?.pages ?? []) {
         this.#pruner.remove(this.#index.head(page));
@@ -281,12 +281,12 @@ export class PageVersions {
   changedSince(version: number, until: number): number[] {
     const pages: number[] = [];
     const index = this.#index;
-    for (let place = 1; place < this.#places.end; place++) {
-      const page = index.page(place);
-      if (page === 0 || index.version(place) <= version || this.#draft.placeOf(page) === place) {
+    for (let slot = 1; slot < this.#slots.end; slot++) {
+      const page = index.page(slot);
+      if (page === 0 || index.version(slot) <= version || this.#draft.slotOf(page) === slot) {
         continue;
       }
-      if (index.find(page, until) === place) pages.push(page);
+      if (index.find(page, until) === slot) pages.push(page);
     }
     return pages.sort((a, b) => a - b);
   }
@@ -300,22 +300,22 @@ export class PageVersions {
   preserve(page: number): void {
     this.#overwritten.add(page);
     let oldest = Number.POSITIVE_INFINITY;
-    for (let place = this.#index.head(page); place !== 0; place = this.#index.older(place)) {
-      this.#index.setSaved(place, false);
-      oldest = this.#index.version(place);
+    for (let slot = this.#index.head(page); slot !== 0; slot = this.#index.older(slot)) {
+      this.#index.setSaved(slot, false);
+      oldest = this.#index.version(slot);
     }
     this.#pruner.observe(this.#committed);
     if (page > this.#base.pageCount || this.#pruner.pins.find(page, 0, oldest) === -1) return;
-    const place = this.#places.take(page);
+    const slot = this.#slots.take(page);
     try {
-      this.#base.read(page, this.#places.contents.bytes, place * PAGE_BYTES);
+      this.#base.read(page, this.#slots.contents.bytes, slot * PAGE_BYTES);
     } catch (error) {
-      this.#places.free(place);
+      this.#slots.free(slot);
       if (!(error instanceof DamagedPage)) throw error;
-      this.#pruner.expelBefore(oldest, error);
+      this.#pruner.revokeBefore(oldest, error);
       return;
     }
-    this.#index.linkOldest(place);
+    this.#index.linkOldest(slot);
     this.#pruner.prune(page);
   }
 
@@ -324,12 +324,12 @@ export class PageVersions {
     this.#saved = version;
     this.#pruner.observe(this.#committed);
     for (const page of this.#overwritten) {
-      const place = this.#index.find(page, version);
-      if (place !== 0 && page <= this.#base.pageCount) this.#index.setSaved(place, true);
+      const slot = this.#index.find(page, version);
+      if (slot !== 0 && page <= this.#base.pageCount) this.#index.setSaved(slot, true);
       this.#pruner.prune(page);
     }
     this.#overwritten.clear();
-    this.#places.onSaved();
+    this.#slots.onSaved();
     this.#pruner.reclaim();
   }
 
@@ -338,10 +338,10 @@ export class PageVersions {
    * threads must open the new file.
    */
   reset({ committed }: { readonly committed: number }): void {
-    this.readers.expel(0, Number.POSITIVE_INFINITY);
+    this.readers.revoke(0, Number.POSITIVE_INFINITY);
     this.#draft.restart(0);
-    for (let place = 1; place < this.#places.end; place++) {
-      if (this.#index.page(place) !== 0) this.#pruner.remove(place);
+    for (let slot = 1; slot < this.#slots.end; slot++) {
+      if (this.#index.page(slot) !== 0) this.#pruner.remove(slot);
     }
     this.#entries.length = 0;
     this.#overwritten.clear();
@@ -352,17 +352,17 @@ export class PageVersions {
 
   /** Statistics for deciding whether a checkpoint is due. Scans every page in memory. */
   get usage(): PageUsage {
-    const { contents, freeMemory, spilled } = this.#places;
+    const { contents, freeMemory, spilled } = this.#slots;
     return {
       unsavedPages: this.changedSince(this.#saved, this.committed).length,
-      memoryShare: 1 - freeMemory / contents.memoryPlaces,
+      memoryShare: 1 - freeMemory / contents.memorySlots,
       spilledBytes: spilled * PAGE_BYTES,
     };
   }
 
   /** Removes the temporary file. */
   close(): void {
-    this.#places.contents.spill.remove();
+    this.#slots.contents.spill.remove();
   }
 
   /** The newest state, committed or not. */
@@ -377,22 +377,22 @@ export class PageVersions {
   }
 
   /** Links the contents that `release` hands over as the newest versions of their pages. */
-  #append(version: number, release: (take: (page: number, place: number) => void) => void): void {
+  #append(version: number, release: (take: (page: number, slot: number) => void) => void): void {
     const { version: before } = this.#last;
     assert(version > before, () => `Entry ${version} came after ${before}`);
     let { pageCount } = this.#last;
     const pages: number[] = [];
-    release((page, place) => {
-      this.#index.link(place, version);
+    release((page, slot) => {
+      this.#index.link(slot, version);
       pages.push(page);
-      if (page === 1) pageCount = this.#pageCountIn(place);
+      if (page === 1) pageCount = this.#pageCountIn(slot);
     });
     this.#entries.push({ version, pageCount, pages });
   }
 
-  /** Reads the page count from the header of page 1, which is stored in `place`. */
-  #pageCountIn(place: number): number {
-    this.#places.contents.read(place * PAGE_BYTES + PAGE_COUNT_AT, 4, this.#integer, 0);
+  /** Reads the page count from the header of page 1, which is stored in `slot`. */
+  #pageCountIn(slot: number): number {
+    this.#slots.contents.read(slot * PAGE_BYTES + PAGE_COUNT_AT, 4, this.#integer, 0);
     return this.#integer.readUInt32BE();
   }
 
@@ -400,28 +400,28 @@ export class PageVersions {
     this.#pruner.observe(this.#committed);
     this.#pruner.reclaim();
     // Revoke one pin at a time: its slots are freed only after other readers finish their lookups.
-    if (this.#places.spilled > this.#spilledMax) this.#pruner.expelOldest();
+    if (this.#slots.spilled > this.#spilledMax) this.#pruner.revokeOldest();
   }
 
-  #evict(place: number): boolean {
+  #evict(slot: number): boolean {
     const index = this.#index;
-    const page = index.page(place);
-    if (page === 0 || this.#draft.placeOf(page) === place) return false;
+    const page = index.page(slot);
+    if (page === 0 || this.#draft.slotOf(page) === slot) return false;
     // Keep page 1, which every transaction reads, and unsaved pages or those with older versions.
-    if (page === 1 || !index.isSaved(place) || index.older(place) !== 0) return false;
-    this.#pruner.remove(place);
+    if (page === 1 || !index.isSaved(slot) || index.older(slot) !== 0) return false;
+    this.#pruner.remove(slot);
     return true;
   }
 
-  #vacate(place: number): void {
+  #vacate(slot: number): void {
     const index = this.#index;
-    const page = index.page(place);
-    if (this.#draft.placeOf(page) === place) {
-      this.#draft.spill(place);
+    const page = index.page(slot);
+    if (this.#draft.slotOf(page) === slot) {
+      this.#draft.spill(slot);
       return;
     }
-    if (this.#evict(place) || (page === 1 && index.head(1) === place)) return;
-    index.replace(place, this.#places.spill(place));
-    this.#pruner.retire(place);
+    if (this.#evict(slot) || (page === 1 && index.head(1) === slot)) return;
+    index.replace(slot, this.#slots.spill(slot));
+    this.#pruner.retire(slot);
   }
 }

@@ -5,8 +5,8 @@ import { type BaseFile, DamagedPage } from '../pages/base-file.ts';
  * Reads `main.db` on the main thread, with a time limit. During a request, a read that exceeds the
  * limit or finds a damaged page throws `OverBudget`, so that a worker thread takes over.
  */
-export class HastyBase implements BaseFile {
-  /** Whether a read has thrown `OverBudget` since the last call of `hurry`. */
+export class TimeLimitedBase implements BaseFile {
+  /** Whether a read has thrown `OverBudget` since the last call of `setLimit`. */
   isSpent = false;
   readonly #base: BaseFile;
   readonly #now: () => number;
@@ -24,14 +24,14 @@ export class HastyBase implements BaseFile {
   }
 
   /** Starts a request whose reads must finish within `ms` milliseconds of the first one. */
-  hurry(ms: number): void {
+  setLimit(ms: number): void {
     this.#ms = ms;
     this.#since = null;
     this.isSpent = false;
   }
 
   /** Ends the request and removes the time limit. */
-  relax(): void {
+  clearLimit(): void {
     this.#ms = Infinity;
   }
 

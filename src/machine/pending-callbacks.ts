@@ -1,5 +1,5 @@
 /** Pending callbacks. Each is called exactly once, at the latest when the machine closes. */
-export class OwedAnswers {
+export class PendingCallbacks {
   readonly #answers = new Set<() => void>();
 
   /** Wraps `done` so that it runs once. If still pending, `close` calls it with `otherwise()`. */

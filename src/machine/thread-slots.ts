@@ -2,7 +2,7 @@
  * Limits the worker threads of a process, across all databases. When all slots are taken, an idle
  * thread is stopped so that a new one can start.
  */
-export class ThreadPlaces {
+export class ThreadSlots {
   readonly #max: number;
   #taken = 0;
   /** Idle threads and the functions that stop them, longest idle first. */
@@ -43,12 +43,12 @@ export class ThreadPlaces {
   }
 
   /** Marks `thread` as idle. `end` is called to stop it if its slot is needed. */
-  rests(thread: object, end: () => void): void {
+  markIdle(thread: object, end: () => void): void {
     this.#idle.set(thread, end);
   }
 
   /** Marks `thread` as no longer idle: it has a job, or has stopped. */
-  works(thread: object): void {
+  markBusy(thread: object): void {
     this.#idle.delete(thread);
   }
 }
