@@ -231,12 +231,23 @@ const BUGS: readonly Omit<Mutation, 'seeds'>[] = [
         { kind: 'disk-hang', at: at - 200, node: 'head', forMs: 210 },
         { kind: 'crash', at, node: 'head', how: 'machine', downMs: 20, midSync: false },
       ]),
-      { nodes: 2, sync: 'background' },
+      { sync: 'background', clients: 8, longPercent: 0 },
     ),
+    // The coordinator does not notice the restart either.
+    ...onCatalog((catalog) => ({
+      ...catalog,
+      save: (layouts, done) => {
+        if ([...layouts.values()].some(({ epoch }) => epoch > 2)) done();
+        else catalog.save(layouts, done);
+      },
+    })),
     ...onCore((core, state) => {
       const { layout } = state;
       Object.assign(state, { restoredEpoch: 0, layout: null });
       if (layout !== null) core.setLayout(layout, state.config.members, state.now);
+      before(core, 'takeEffects', () => {
+        if (state.place?.predecessor === null) state.place.verified = state.log.last;
+      });
     }),
   },
   {

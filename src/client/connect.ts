@@ -37,7 +37,7 @@ const SENDER_DEFAULTS = { discover: true, connectTimeoutMs: 2_000, socketsMax: 6
 export function connect(given: ConnectOptions): Quorlite {
   // Skip undefined options, such as those read from an unset environment variable.
   const defined = Object.entries(given).filter(([, value]) => value !== undefined);
-  const options = { ...given, ...Object.fromEntries(defined) };
+  const options: ConnectOptions = { ...Object.fromEntries(defined), nodes: given.nodes };
   const { timeoutMs, integers, level } = { ...DEFAULTS, ...options };
   const port = traced(portTo(options), options.database ?? 'main');
   return new Quorlite(port, { timeoutMs, integers, level });

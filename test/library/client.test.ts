@@ -86,7 +86,9 @@ const CALLS: Readonly<Record<string, (db: Quorlite) => Promise<unknown>>> = {
 test('a remote client gives what the library gives', async (t) => {
   await using cluster = await LibraryCluster.start(1);
   const db = cluster.node(0);
-  await using remote = connect({ nodes: cluster.urls });
+  // Options that are undefined keep their defaults.
+  const unset = { timeoutMs: undefined, level: undefined } as object;
+  await using remote = connect({ ...unset, nodes: cluster.urls });
   await db.batch(['CREATE TABLE t (a INTEGER PRIMARY KEY, b)', 'CREATE TABLE u (a UNIQUE)']);
   for (const [name, call] of Object.entries(CALLS))
     await t.test(name, async () => {
