@@ -1,9 +1,9 @@
+import { formatNumber, formatRate, formatTable } from '../src/cli/bench/table.ts';
 import type { Timing } from './options.ts';
 import type { LoadProcess } from './rounds.ts';
 import { medianOf } from './statistics.ts';
 import type { Applications } from './systems/applications.ts';
 import type { LibraryResult } from './systems/library-process.ts';
-import { formatNumber, formatRate, formatTable } from './table.ts';
 
 /** The same inserts at the same leader: from inside its process, and over HTTP. */
 export interface LibrarySamples {

@@ -1,8 +1,6 @@
-import { closeSync, fdatasyncSync, openSync, rmSync, writeSync } from 'node:fs';
 import { cpus, loadavg, release, totalmem } from 'node:os';
-import path from 'node:path';
 
-import { Histogram } from './load/histogram.ts';
+import { DISK_MS_MIN, measureSyncs } from '../src/cli/bench/syncs.ts';
 
 /** Where figures were made: without it they mean nothing. */
 export interface Machine {
@@ -17,16 +15,12 @@ export interface Machine {
   readonly load: number;
 }
 
-const SYNCS = 300;
-const APPEND_BYTES = 300;
 const GIB = 2 ** 30;
-/** Faster is no disk: a file system in memory. */
-const DISK_MS_MIN = 0.008;
 
 /** Looks at the machine and the disk under `directory`. */
 export function describeMachine(directory: string): Machine {
   const processors = cpus();
-  const syncs = measureSyncs(path.join(directory, 'sync-probe'));
+  const syncs = measureSyncs(directory);
   return {
     node: process.version,
     kernel: `${process.platform} ${release()}`,
@@ -52,22 +46,4 @@ export function formatMachine(machine: Machine): string {
     lines.push(`load average ${load.toFixed(1)} before the start: others disturb this run`);
   }
   return lines.join('\n');
-}
-
-function measureSyncs(file: string): Histogram {
-  const latencies = new Histogram();
-  const bytes = Buffer.alloc(APPEND_BYTES, 1);
-  const descriptor = openSync(file, 'w');
-  try {
-    for (let n = 0; n < SYNCS; n++) {
-      const startedMs = performance.now();
-      writeSync(descriptor, bytes);
-      fdatasyncSync(descriptor);
-      latencies.record(performance.now() - startedMs);
-    }
-  } finally {
-    closeSync(descriptor);
-    rmSync(file, { force: true });
-  }
-  return latencies;
 }

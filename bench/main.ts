@@ -2,6 +2,7 @@
 
 import { writeFileSync } from 'node:fs';
 
+import { formatTable } from '../src/cli/bench/table.ts';
 import { CRAQ_HELP, type CraqOptions, parseCraqOptions, runCraq } from './craq/command.ts';
 import { toDocument } from './document.ts';
 import { formatLibrary } from './library.ts';
@@ -10,7 +11,6 @@ import { HELP, type Options, parseOptions } from './options.ts';
 import { formatFailovers, formatPlain, formatRows, problemsOf, verdictOf } from './report.ts';
 import { formatFiles, isTooSlow } from './resqlite.ts';
 import { type Outcome, runBenchmark } from './run.ts';
-import { formatTable } from './table.ts';
 import { formatTransactions } from './transactions/comparison.ts';
 
 /** The whole run takes less than this, or something hangs. */

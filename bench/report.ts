@@ -1,9 +1,9 @@
+import { formatMs, formatNumber, formatRate, formatTable } from '../src/cli/bench/table.ts';
 import type { Failovers } from './failover.ts';
 import type { LoadResult } from './load/job.ts';
 import type { PlainSamples } from './plain.ts';
 import type { RowSamples } from './rounds.ts';
 import { median, medianOf } from './statistics.ts';
-import { formatMs, formatNumber, formatRate, formatTable } from './table.ts';
 import { rowsPerRequest } from './workloads/workload.ts';
 
 /** Ours in a table, and what it is compared with; null when it runs alone. */

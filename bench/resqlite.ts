@@ -4,12 +4,12 @@ import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 
+import { formatTable } from '../src/cli/bench/table.ts';
 import { splitScript } from '../src/sql/splitter.ts';
 import { medianOf } from './statistics.ts';
 import { type BatchTarget, openGrpc, openPlain } from './systems/batches.ts';
 import type { Cluster } from './systems/cluster.ts';
 import { startQuorlite } from './systems/quorlite.ts';
-import { formatTable } from './table.ts';
 
 /** One file; a sample has the seconds of one round. */
 export interface FileSamples {

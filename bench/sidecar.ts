@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import type { DatabaseSync } from 'node:sqlite';
 import { setTimeout as delay } from 'node:timers/promises';
 
+import { formatMs, formatNumber, formatRate } from '../src/cli/bench/table.ts';
 import { openFile } from '../src/sidecar/file/install.ts';
 import { LOG } from '../src/sidecar/file/layout.ts';
 import { FileReplica } from '../src/sidecar/replica.ts';
 import { Machines, openApp } from '../test/sidecar/machines.ts';
 import { readCpuMicroseconds } from './cpu.ts';
 import { median } from './statistics.ts';
-import { formatMs, formatNumber, formatRate } from './table.ts';
 
 const SCHEMA = 'CREATE TABLE item (id INTEGER PRIMARY KEY, name TEXT, amount INTEGER)';
 const INSERT = 'INSERT INTO item VALUES (?, ?, ?)';

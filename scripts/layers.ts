@@ -174,9 +174,13 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   craq: { imports: ['base', 'chain', 'storage', 'peer', 'replica', 'host', 'consensus', 'api'] },
   // The shell splits scripts into statements (`sql`). `recover` works directly on a stopped node's
   // files (`catalog`). The help text lists all permissions (`access`).
+  // `doctor` checks the files that a node would read (`storage`, `archive`, `sinks`).
   cli: {
     imports: [
       'base',
+      'storage',
+      'archive',
+      'sinks',
       'changes',
       'sql',
       'tls',

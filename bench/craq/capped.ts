@@ -1,6 +1,6 @@
 // The paper: Terrace and Freedman, "Object Storage on CRAQ", USENIX ATC 2009, section 6.
 
-import { formatRate, formatTable } from '../table.ts';
+import { formatRate, formatTable } from '../../src/cli/bench/table.ts';
 import { plot } from './plot.ts';
 import { LENGTHS, MODES, type Part, type Run, type Sample, sum } from './run.ts';
 import { itemAt } from './testbed.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
+import { Histogram } from '../../src/cli/bench/histogram.ts';
 import type { NodeSpec } from '../../src/cli/processes.ts';
-import { Histogram } from '../load/histogram.ts';
 import { openClient, readVersion } from './client.ts';
 import type { Usage } from './node-process.ts';
 import { type Rate, type Run, type Sample, sum } from './run.ts';

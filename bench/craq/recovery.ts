@@ -1,9 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
+import { formatTable } from '../../src/cli/bench/table.ts';
 import { until } from '../../src/cli/demo/killer.ts';
 import type { NodeSpec } from '../../src/cli/processes.ts';
 import { NODE_DEFAULTS } from '../../src/library/defaults.ts';
-import { formatTable } from '../table.ts';
 import { percent } from './capped.ts';
 import { openClient, readVersion } from './client.ts';
 import { type Panel, plot } from './plot.ts';

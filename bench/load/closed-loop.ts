@@ -1,10 +1,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
+import { Histogram } from '../../src/cli/bench/histogram.ts';
 import { readCpuMicroseconds } from '../cpu.ts';
 import { makeRequests, type Requests } from '../workloads/requests.ts';
 import type { Answer } from './answer.ts';
 import { Connection } from './connection.ts';
-import { Histogram } from './histogram.ts';
 import type { LoadJob, LoadResult } from './job.ts';
 
 /** A server that answers nothing at all for so long has lost a request. */

@@ -1,7 +1,7 @@
 /** Plain `node:sqlite`: what a program without HTTP and replication gets from the same engine. */
 import { DatabaseSync } from 'node:sqlite';
 
-import { Histogram } from '../load/histogram.ts';
+import { Histogram } from '../../src/cli/bench/histogram.ts';
 import {
   COUNT_ROWS,
   INSERT_BATCH,

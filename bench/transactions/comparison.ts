@@ -1,12 +1,12 @@
 import path from 'node:path';
 
+import { formatNumber, formatRate, formatTable } from '../../src/cli/bench/table.ts';
 import { Child } from '../child.ts';
 import type { Target } from '../load/connection.ts';
 import type { Timing } from '../options.ts';
 import { medianOf } from '../statistics.ts';
 import type { Applications } from '../systems/applications.ts';
 import { Dqlite } from '../systems/dqlite.ts';
-import { formatNumber, formatRate, formatTable } from '../table.ts';
 import { DqliteClient } from './dqlite-client.ts';
 import { HranaClient } from './hrana-client.ts';
 import {

@@ -1,4 +1,4 @@
-# Alerts for Prometheus; docs/monitoring.md says what to do.
+# Alerts for Prometheus; `runbook` names the page of this repository that says what to do.
 groups:
   - name: quorlite
     rules:
@@ -8,17 +8,20 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.instance }} does not answer'
+          runbook: docs/runbook/QuorliteNodeDown.md
       - alert: QuorliteNoLeader
         expr: quorlite_raft_has_leader == 0
         for: 30s
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.instance }} knows no leader of {{ $labels.database }}'
+          runbook: docs/runbook/QuorliteNoLeader.md
       - alert: QuorliteDiskFull
         expr: quorlite_disk_low == 1
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.instance }} refuses writes: its disk is full'
+          runbook: docs/runbook/QuorliteDiskFull.md
       - alert: QuorliteRequestsFail
         expr: |
           sum by (instance) (rate(quorlite_http_request_duration_seconds_count{outcome="failed"}[5m]))
@@ -27,12 +30,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.instance }} fails {{ $value | humanizePercentage }} of its requests'
+          runbook: docs/runbook/QuorliteRequestsFail.md
       - alert: QuorliteDiskFillsUp
         expr: predict_linear(quorlite_disk_free_bytes[6h], 24 * 3600) < 0
         for: 1h
         labels: { severity: warning }
         annotations:
           summary: 'The disk of {{ $labels.instance }} will be full within a day'
+          runbook: docs/runbook/QuorliteDiskFillsUp.md
       - alert: QuorliteSlowDisk
         expr: |
           histogram_quantile(0.99,
@@ -41,23 +46,27 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'Syncs on {{ $labels.instance }} take {{ $value | humanizeDuration }}'
+          runbook: docs/runbook/QuorliteSlowDisk.md
       - alert: QuorliteMemberMissing
         expr: quorlite_members_connected < quorlite_members - 1
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} does not reach all other members'
+          runbook: docs/runbook/QuorliteMemberMissing.md
       - alert: QuorliteMemberBehind
         expr: quorlite_replication_lag_entries > 10000
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.member }} lacks {{ $value }} entries of {{ $labels.database }}'
+          runbook: docs/runbook/QuorliteMemberBehind.md
       - alert: QuorliteLeaderChanges
         expr: increase(quorlite_raft_leader_changes_total{database="main"}[30m]) > 3
         labels: { severity: warning }
         annotations:
           summary: 'The leader changed {{ $value | humanize }} times within half an hour'
+          runbook: docs/runbook/QuorliteLeaderChanges.md
       - alert: QuorliteEventLoopHeldUp
         expr: |
           histogram_quantile(0.99,
@@ -66,6 +75,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'Requests to {{ $labels.instance }} wait {{ $value | humanizeDuration }} for their turn'
+          runbook: docs/runbook/QuorliteEventLoopHeldUp.md
       - alert: QuorliteBackupsFail
         expr: |
           sum(increase(quorlite_backups_total{outcome="failed"}[1h])) > 0
@@ -74,3 +84,11 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'No automatic backup has succeeded for an hour'
+          runbook: docs/runbook/QuorliteBackupsFail.md
+      - alert: QuorliteChainMemberMissing
+        expr: min by (database) (quorlite_chain_members_missing) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The chain of {{ $labels.database }} lacks {{ $value }} of its members'
+          runbook: docs/runbook/QuorliteChainMemberMissing.md

@@ -40,6 +40,16 @@ export function place(policy: ChainPolicy, candidates: Candidates): readonly Mem
     : [...new Set(chosen)];
 }
 
+/** The number of members that the policy asks for, whether the nodes run or not. */
+export function wantedLength(
+  policy: ChainPolicy,
+  { key, nodes }: Pick<Candidates, 'key' | 'nodes'>,
+): number {
+  if (policy.order.length > 0) return policy.order.length;
+  const placed = place(policy, { key, nodes, healthy: nodes, members: [] });
+  return Math.max(placed.length, policy.zones.length > 0 ? 0 : policy.length);
+}
+
 /** Whether a node of the cluster can be a member of chains. */
 export function holdsData({ role }: Member): boolean {
   return role !== 'witness' && role !== 'leaving';

@@ -1,8 +1,10 @@
 import type { Command } from 'commander';
 
+import { addBenchCommand } from './bench/command.ts';
 import { addCommand } from './command.ts';
 import { addCraqCommands } from './craq/commands.ts';
 import { addDatabaseCommands } from './database/commands.ts';
+import { addDoctorCommands } from './doctor/commands.ts';
 import {
   backupOptions,
   demoOptions,
@@ -31,6 +33,8 @@ export function addCommands(program: Command, onExit: (code: number) => void): v
   addSidecarCommands(program, onExit);
   addClients(program, onExit);
   addObservers(program, onExit);
+  addBenchCommand(program, URL_ARGUMENT, onExit);
+  addDoctorCommands(program, URL_ARGUMENT, onExit);
   addDatabaseCommands(program, onExit);
   addUserCommands(program, onExit);
 }

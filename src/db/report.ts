@@ -34,6 +34,8 @@ export interface NodeReport {
   readonly databasesAwake: number;
   /** The first of those in memory. */
   readonly awake: readonly DatabaseReport[];
+  /** The number of members that each chain lacks; at most `REPORTED_MAX`, the worst first. */
+  readonly chains: readonly { readonly name: string; readonly missing: number }[];
 }
 
 /** The same of one database, which is in memory. */
@@ -85,7 +87,13 @@ export function reportOf({ node, machines, slots, names }: ReportParts): NodeRep
     const bytes = machines.get(group)?.bytes ?? null;
     if (replica !== null) awake.push({ name, bytes, ...replicaReport(replica) });
   }
+  const reachable = [host.self.id, ...transport.connected().map(({ id }) => id)];
+  const chains = names.flatMap(([group, name]) => {
+    const missing = host.chains.missing(group, host.config.members, reachable);
+    return missing === null ? [] : [{ name, missing }];
+  });
   return {
+    chains: chains.sort((a, b) => b.missing - a.missing).slice(0, REPORTED_MAX),
     measures: host.measures,
     syncs: storage.journal.syncs,
     journalBytes: storage.journal.status().bytes,

@@ -173,7 +173,12 @@ function runServices(
   return { stopped, stop };
 }
 
-function discoveryOf({ discovery, peerAddress, peerAdvertise }: NodeSettings): Discovery | null {
+/** The discovery service of a node, or null. @throws {QuorliteError} `configuration` */
+export function discoveryOf({
+  discovery,
+  peerAddress,
+  peerAdvertise,
+}: NodeSettings): Discovery | null {
   if (discovery === null) return null;
   const self = peerAdvertise ?? peerAddress ?? '';
   return parseDiscovery(discovery, { self, environment: process.env });

@@ -284,7 +284,8 @@ function writeIdentification(disk: Disk, path: string, identification: Identific
   replaceFile(disk, `${path}/quorlite.json`, encodeText(text));
 }
 
-function readIdentification(disk: Disk, file: string): Identification {
+/** Reads `quorlite.json`. @throws {QuorliteError} `corrupt`, `wrong-version` */
+export function readIdentification(disk: Disk, file: string): Identification {
   let json: unknown;
   try {
     json = JSON.parse(decodeText(disk.readAll(file)));

@@ -2,9 +2,11 @@ import type { Timer } from '../../base/clock.ts';
 import type { GroupId, NodeId } from '../../base/ids.ts';
 import type { Chain } from '../../chain/chain.ts';
 import { idsOf, includes } from '../../chain/layout.ts';
+import { holdsData, wantedLength } from '../../chain/placement.ts';
 import type { ChainReport } from '../../chain/report.ts';
 import { decodeChainMessage } from '../../peer/chain-codec.ts';
 import type { Packet } from '../../peer/transport.ts';
+import type { Member } from '../../raft/config.ts';
 import type { Index } from '../../raft/entry.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { TOPIC } from '../../replica/topics.ts';
@@ -73,6 +75,16 @@ export class Chains {
   hasMember(id: NodeId): boolean {
     const records = [...this.#catalog.records.values()];
     return records.some(({ layout }) => idsOf(layout?.order ?? []).includes(id));
+  }
+
+  /** How many members a chain lacks, if only `reachable` nodes count; null for other groups. */
+  missing(group: GroupId, cluster: readonly Member[], reachable: readonly NodeId[]): number | null {
+    const record = this.#catalog.records.get(group);
+    if (record === undefined || record.layout === null) return null;
+    const { policy, layout } = record;
+    const wanted = wantedLength(policy, { key: String(group), nodes: cluster.filter(holdsData) });
+    const present = layout.order.filter(({ id }) => reachable.includes(id));
+    return Math.max(0, Math.max(wanted, layout.minimum) - present.length);
   }
 
   /** The leader of the catalog, if this node knows one. Without one it gets no lease. */

@@ -145,6 +145,11 @@ function writeCluster(out: Exposition, node: NodeReport): void {
     'Messages that asked a tail for the committed version.',
     measures.versionQueries,
   );
+  out.gauge(
+    'quorlite_chain_members_missing',
+    'Members that a chain should have, and that it lacks or this node cannot reach.',
+    node.chains.map(({ name, missing }) => [{ database: name }, missing]),
+  );
 }
 
 function writeDatabases(out: Exposition, databases: readonly DatabaseReport[]): void {

@@ -1,0 +1,24 @@
+# From the root of the repository: docker build -f deploy/docker/Dockerfile -t quorlite:local .
+FROM node:24-bookworm-slim AS build
+WORKDIR /build
+COPY package.json package-lock.json ./
+RUN npm ci
+COPY . .
+# The image gets the published files, with the dependency versions of the lock file.
+RUN npm pack \
+  && tar -xzf quorlite-*.tgz \
+  && npm ci --omit=dev --omit=optional --ignore-scripts \
+  && mv node_modules package/
+
+FROM node:24-bookworm-slim
+COPY --from=build /build/package /opt/quorlite
+RUN ln -s /opt/quorlite/bin/quorlite.js /usr/local/bin/quorlite \
+  && install -d -o 1000 -g 1000 /data
+# A number, so that Kubernetes can check runAsNonRoot.
+USER 1000:1000
+# A subdirectory, because the root of a volume may contain lost+found.
+ENV QUORLITE_DATA=/data/quorlite
+VOLUME /data
+EXPOSE 4001 4002
+ENTRYPOINT ["quorlite"]
+CMD ["serve"]

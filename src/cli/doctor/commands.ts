@@ -1,0 +1,51 @@
+import type { Command } from 'commander';
+
+import { addCommand, addGroup, type Argument } from '../command.ts';
+import { type AccessOptions, accessOptions } from '../options/access.ts';
+import { option, type OptionTable } from '../options/table.ts';
+import { flag } from '../options/value.ts';
+import { type ServeOptions, serveOptions } from '../serve/options.ts';
+import { report, type ReportOptions } from './finding.ts';
+
+const EXIT = 'Exits with 1 if it finds an error, or with --strict a warning.\n';
+
+const reportOptions: OptionTable<ReportOptions> = {
+  json: option(flag(), { about: 'print the findings as JSON', default: 'false' }),
+  strict: option(flag(), { about: 'exit with 1 after a warning, too', default: 'false' }),
+};
+
+/** Adds `quorlite doctor`; `argument` describes the URL of a cluster. */
+export function addDoctorCommands(
+  program: Command,
+  argument: Argument,
+  onExit: (code: number) => void,
+): void {
+  const doctor = addGroup(program, 'doctor', 'Check a node or a cluster, and say what to fix.');
+  addCommand<ReportOptions & ServeOptions>(
+    doctor,
+    {
+      name: 'node',
+      summary: 'Check this machine and the options of a node before it starts.',
+      notes: `Run it as the node's user, with the flags, variables and file of \`serve\`.\n${EXIT}`,
+      argument: null,
+      options: { ...reportOptions, ...serveOptions },
+      envPrefix: 'QUORLITE_',
+      run: async (options) => report(await (await import('./node.ts')).checkNode(options), options),
+    },
+    onExit,
+  );
+  addCommand<ReportOptions & AccessOptions>(
+    doctor,
+    {
+      name: 'cluster',
+      summary: 'Check every node of a running cluster.',
+      notes: `Changes nothing. Needs the permission status.\n${EXIT}`,
+      argument,
+      options: { ...reportOptions, ...accessOptions },
+      envPrefix: 'QUORLITE_DOCTOR_',
+      run: async (options, url) =>
+        report(await (await import('./cluster.ts')).checkCluster(options, url), options),
+    },
+    onExit,
+  );
+}

@@ -1,0 +1,112 @@
+import { spawnSync } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
+import { accessSync, constants, existsSync } from 'node:fs';
+import path from 'node:path';
+
+import { readAuthFile } from '../../access/auth-file.ts';
+import { Archive } from '../../archive/archive.ts';
+import { silentLogger } from '../../base/logger.ts';
+import { VERSION } from '../../base/version.ts';
+import { checkSettings } from '../../library/check.ts';
+import { discoveryOf } from '../../library/start-node.ts';
+import { readCdcConfig } from '../../sinks/cdc-config.ts';
+import { readIdentification } from '../../storage/directory.ts';
+import { NodeDisk } from '../../storage/node-disk.ts';
+import { type CertificateFiles, CredentialStore, dateProblem } from '../../tls/credentials.ts';
+import { measureSyncs } from '../bench/syncs.ts';
+import type { ServeOptions } from '../serve/options.ts';
+import { FLAGS, settingsOf } from '../serve/serve.ts';
+import { checkAddresses } from './addresses.ts';
+import { judgeSpace, judgeSync } from './disk.ts';
+import { attempt, type Finding, judge } from './finding.ts';
+
+const RENEW_MS = 14 * 24 * 3_600_000;
+const TIMEDATECTL_MS = 5000;
+
+/** `quorlite doctor node`. It starts no node, and leaves no file behind. */
+export async function checkNode(options: ServeOptions): Promise<readonly Finding[]> {
+  const steps = [
+    ['configuration', checkOptions, 'Correct this option or file, and run the check again.'],
+    ['data', checkData, 'Check --data, the owner of its files, and the version of quorlite.'],
+    ['disk', checkDisk, 'Give --data a directory with free space that this user may write to.'],
+  ] as const;
+  const findings = [judge('version', `quorlite ${VERSION} runs on Node.js ${process.version}`)];
+  for (const [check, run, advice] of steps) {
+    findings.push(...(await attempt({ level: 'error', check, advice }, () => run(options))));
+  }
+  return [...findings, checkClock(), ...(await checkAddresses(options))];
+}
+
+/** Reads the options and their files with the functions that a starting node uses. */
+function checkOptions(options: ServeOptions): readonly Finding[] {
+  const { auth, cdcConfig, functions, syncDelay } = options;
+  const settings = settingsOf(options, silentLogger);
+  checkSettings(settings, FLAGS);
+  if (auth !== null) readAuthFile(auth);
+  if (cdcConfig !== null) readCdcConfig(cdcConfig, process.env);
+  if (functions !== null) accessSync(functions, constants.R_OK);
+  void new Archive(settings, process.env);
+  discoveryOf(settings);
+  const certificates = [settings.tls, settings.http?.tls ?? null].filter((tls) => tls !== null);
+  return [
+    judge('configuration', 'The options and their files are valid', [
+      syncDelay > 0,
+      'warning',
+      'Remove --sync-delay: it slows every write down.',
+    ]),
+    ...certificates.map(checkCertificate),
+  ];
+}
+
+function checkCertificate(files: CertificateFiles): Finding {
+  const certificate = new X509Certificate(new CredentialStore(files, silentLogger).current.cert);
+  const problem = dateProblem(certificate);
+  const end = certificate.validToDate;
+  return judge(
+    'certificate',
+    `${files.cert} ${problem ?? `expires on ${end.toISOString()}`}`,
+    [problem !== null, 'error', 'Replace the certificate, or correct the clock.'],
+    [end.getTime() - Date.now() < RENEW_MS, 'warning', 'Renew the certificate.'],
+  );
+}
+
+function checkData({ data, id }: ServeOptions): readonly Finding[] {
+  const file = path.join(data, 'quorlite.json');
+  const stored = existsSync(file) ? readIdentification(new NodeDisk(), file) : null;
+  if (stored === null || stored.hasLeft) return [judge('data', `A new node will use ${data}`)];
+  const { nodeId } = stored;
+  return [
+    judge('data', `${data} belongs to node ${nodeId}`, [
+      id !== null && id !== nodeId,
+      'error',
+      `Use --id ${nodeId}, or another directory as --data.`,
+    ]),
+  ];
+}
+
+function checkDisk({ data }: ServeOptions): readonly Finding[] {
+  let directory = data;
+  while (!existsSync(directory) && directory !== path.dirname(directory))
+    directory = path.dirname(directory);
+  return [
+    judgeSpace(new NodeDisk().freeBytes(directory)),
+    judgeSync(measureSyncs(directory).percentileMs(0.5)),
+  ];
+}
+
+function checkClock(): Finding {
+  const { status, stdout } = spawnSync('timedatectl', ['show', '--property=NTPSynchronized'], {
+    encoding: 'utf8',
+    timeout: TIMEDATECTL_MS,
+  });
+  if (status !== 0) {
+    const advice = 'After the start, compare the clocks with `quorlite doctor cluster`.';
+    return { level: 'unknown', check: 'clock', message: 'timedatectl gives no answer', advice };
+  }
+  const isSynchronized = stdout.includes('=yes');
+  return judge('clock', `The clock is ${isSynchronized ? '' : 'not '}synchronized`, [
+    !isSynchronized,
+    'warning',
+    'Run `timedatectl set-ntp true`, or install chrony.',
+  ]);
+}

@@ -1,0 +1,58 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { judgeSpace, judgeSync } from './disk.ts';
+import { judgeMembers, judgeNode } from './rules.ts';
+
+test('judgeSpace() and judgeSync() report full, slow and volatile disks', () => {
+  assert.deepEqual(
+    [1e7, 5e8, 1e10].map((bytes) => judgeSpace(bytes).level),
+    ['error', 'warning', 'ok'],
+  );
+  assert.deepEqual(
+    [0.001, 1, 80].map((ms) => judgeSync(ms).level),
+    ['warning', 'ok', 'warning'],
+  );
+});
+
+test('judgeMembers() counts only voters, and compares versions', () => {
+  const up = {
+    id: 'a',
+    url: '',
+    peerAddress: '',
+    version: '1',
+    voter: true,
+    reachable: true,
+    leader: false,
+    error: '',
+  };
+  const down = { ...up, reachable: false, version: '' };
+  const levels = (...members: readonly (typeof up)[]): string =>
+    judgeMembers(members)
+      .map(({ check, level }) => `${check} ${level}`)
+      .join(', ');
+  assert.equal(levels(up, up, { ...up, version: '2' }), 'quorum ok, version warning');
+  assert.equal(levels(up, up), 'quorum warning, version ok');
+  assert.equal(
+    levels(up, down, { ...up, voter: false }),
+    'quorum error, address error, version ok',
+  );
+});
+
+test('judgeNode() does not take a slow answer for a wrong clock', () => {
+  const status = {
+    node: { current_time: '' },
+    http: { auth: '' },
+    store: { node_id: '', election_timeout: '' },
+  };
+  const levels = [10, 4000].map((roundTripMs) => {
+    const found = judgeNode({
+      status,
+      metrics: 'quorlite_members 1',
+      offsetMs: -1900,
+      roundTripMs,
+    });
+    return found.find(({ check }) => check === 'clock')?.level;
+  });
+  assert.deepEqual(levels, ['warning', 'ok']);
+});

@@ -1,0 +1,79 @@
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+
+import { silentLogger } from '../../src/base/logger.ts';
+import { readConfigFile } from '../../src/cli/options/file.ts';
+import { type OptionSources, resolveOptions, variableName } from '../../src/cli/options/table.ts';
+import { serveOptions } from '../../src/cli/serve/options.ts';
+import { FLAGS, settingsOf } from '../../src/cli/serve/serve.ts';
+import { checkSettings } from '../../src/library/check.ts';
+
+const ROOT = join(import.meta.dirname, '../..');
+const envPrefix = 'QUORLITE_';
+const skip = spawnSync('systemd-analyze', ['--version']).status !== 0 && 'needs systemd-analyze';
+
+function read(path: string): string {
+  return readFileSync(join(ROOT, path), 'utf8');
+}
+
+/** The two groups of each match. */
+function pairsOf(text: string, pattern: RegExp): (readonly [string, string])[] {
+  return [...text.matchAll(pattern)].map(([, name = '', value = '']) => [name, value]);
+}
+
+/** Asserts that `serve` knows these options, and accepts them for a cluster of three. */
+function assertAccepted(
+  variables: readonly (readonly [string, string])[],
+  file: OptionSources['file'] = null,
+): void {
+  const known = new Set(Object.keys(serveOptions).map((name) => variableName(envPrefix, name)));
+  for (const [name] of variables) assert(known.has(name), name);
+  const env = Object.fromEntries(variables);
+  const options = resolveOptions(serveOptions, {
+    flags: { clusterSecret: 's' },
+    env,
+    envPrefix,
+    file,
+  });
+  checkSettings(settingsOf(options, silentLogger), FLAGS);
+  assert.equal(options.bootstrapExpect, 3);
+}
+
+test('systemd-analyze verify accepts the unit without a warning', { skip }, () => {
+  const args = ['verify', join(ROOT, 'deploy/systemd/quorlite.service')];
+  const { status, stderr } = spawnSync('systemd-analyze', args, { encoding: 'utf8' });
+  assert.equal(status, 0, stderr);
+  // An unknown key is only a warning. Other units of this machine may have warnings of their own.
+  assert.doesNotMatch(stderr, /quorlite/);
+});
+
+test('serve accepts the configuration file of the unit', () => {
+  assertAccepted([], readConfigFile(join(ROOT, 'deploy/systemd/quorlite.toml')));
+});
+
+test('serve accepts the variables of the compose file', () => {
+  assertAccepted(pairsOf(read('deploy/docker/compose.yaml'), /^ +(QUORLITE_\w+): '?(.*?)'?$/gm));
+});
+
+test('serve accepts the arguments of the StatefulSet', () => {
+  const text = read('deploy/kubernetes/quorlite.yaml').replaceAll(/\$\(\w+\)/g, 'name');
+  const flags = pairsOf(text, /- --([\w-]+)=(.*)/g);
+  assertAccepted(flags.map(([name, value]) => [variableName(envPrefix, name), value]));
+});
+
+test('each alert links to its own page of the runbook, and each page has an alert', () => {
+  const rules = read('deploy/prometheus/alerts.yaml').split('- alert: ').slice(1);
+  const pages = rules.map((rule) => {
+    const [name = ''] = rule.split('\n');
+    const page = `docs/runbook/${name}.md`;
+    assert(rule.includes(`runbook: ${page}\n`), name);
+    assert.match(read(page), new RegExp(`^# ${name}\n.*\n## Check\n.*\n## Fix\n`, 's'));
+    const severity = /severity: (\w+)/.exec(rule)?.[1];
+    assert(read('docs/runbook/README.md').includes(`(${name}.md) | ${severity} |`), name);
+    return `${name}.md`;
+  });
+  assert.deepEqual(readdirSync(join(ROOT, 'docs/runbook')).sort(), [...pages, 'README.md'].sort());
+});

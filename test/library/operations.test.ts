@@ -1,0 +1,107 @@
+import assert from 'node:assert/strict';
+import { readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+
+import type { Measurement } from '../../src/cli/bench/workloads.ts';
+import { checkCluster } from '../../src/cli/doctor/cluster.ts';
+import { type Finding, judge, report } from '../../src/cli/doctor/finding.ts';
+import { checkNode } from '../../src/cli/doctor/node.ts';
+import { accessOptions } from '../../src/cli/options/access.ts';
+import { resolveOptions } from '../../src/cli/options/table.ts';
+import { serveOptions } from '../../src/cli/serve/options.ts';
+import { until } from '../cluster/nodes.ts';
+import { Program, runProgram } from '../cluster/program.ts';
+import { LibraryCluster } from './nodes.ts';
+
+const NO_SOURCES = { flags: {}, env: {}, envPrefix: '', file: null };
+const cluster = await LibraryCluster.start(3);
+after(() => cluster[Symbol.asyncDispose]());
+const [url = ''] = cluster.urls;
+
+async function databases(): Promise<readonly string[]> {
+  return (await cluster.node(0).databases.list()).map(({ name }) => name);
+}
+
+/** Leaves out the checks whose results depend on this machine. */
+function problemsOf(findings: readonly Finding[]): string {
+  return findings
+    .filter(
+      ({ level, check }) =>
+        level === 'error' || (level !== 'ok' && !/disk|space|clock/.test(check)),
+    )
+    .map(({ level, check, message }) => `${level} ${check}: ${message}`)
+    .join('\n');
+}
+
+async function nodeProblems(given: Readonly<Record<string, string>>): Promise<string> {
+  const flags = { http: '127.0.0.1:0', peer: '127.0.0.1:0', ...given };
+  return problemsOf(await checkNode(resolveOptions(serveOptions, { ...NO_SOURCES, flags })));
+}
+
+test('bench measures five workloads and drops its database', async () => {
+  const { code, stdout, stderr } = await runProgram(['bench', url, '--duration=100ms', '--json']);
+  assert.equal(code, 0, stderr);
+  const { results } = JSON.parse(stdout) as { results: Measurement[] };
+  assert.deepEqual(
+    results.map(({ clients }) => clients),
+    [1, 16, 16, 16, 16],
+  );
+  assert(results.every(({ perSecond, p50Ms, maxMs }) => perSecond > 0 && p50Ms <= maxMs));
+  assert.deepEqual(await databases(), ['main']);
+});
+
+test('bench drops its database after Ctrl-C', async () => {
+  await using program = new Program(['bench', url, '--duration=10m']);
+  await until('the database', async () => ((await databases()).length > 1 ? true : null));
+  program.signal('SIGINT');
+  const { code, stderr } = await program.ended();
+  assert.equal(code, 1);
+  assert.match(stderr, /interrupted/);
+  assert.deepEqual(await databases(), ['main']);
+});
+
+test('doctor node accepts good options and leaves no file', async () => {
+  const folder = await cluster.folder();
+  assert.equal(await nodeProblems({ data: join(folder, 'a/b'), join: cluster.peers.join() }), '');
+  assert.deepEqual(await readdir(folder), []);
+});
+
+test('doctor node reports independent problems in one run', async () => {
+  const data = join(cluster.root, 'n1');
+  const problems = await nodeProblems({
+    data,
+    id: 'n9',
+    http: url,
+    autoBackup: join(data, 'missing.json'),
+    join: '127.0.0.1:1',
+  });
+  assert.match(problems, /^error configuration: .*missing\.json/m);
+  assert.match(problems, /^error data: .* belongs to node n1/m);
+  assert.match(problems, /^error address: .*another process uses this port/m);
+  assert.match(problems, /^warning address: Cannot connect to 127.0.0.1:1/m);
+});
+
+test('doctor exits with 1 after a warning only with --strict', (t) => {
+  t.mock.method(console, 'log', () => {});
+  const findings = [judge('disk', 'slow', [true, 'warning', 'replace it'])];
+  assert.equal(report(findings, { json: false, strict: false }), 0);
+  assert.equal(report(findings, { json: false, strict: true }), 1);
+});
+
+test('doctor cluster reports a chain that lacks a member, until it is back', async () => {
+  const healthy = async (): Promise<true | null> =>
+    problemsOf(await checkCluster(resolveOptions(accessOptions, NO_SOURCES), url)) === '' || null;
+  await cluster.node(0).databases.create('prices', { protocol: 'chain' });
+  await cluster.node(0).database('prices').execute('CREATE TABLE t (a)');
+  await until('a healthy cluster', healthy);
+  await cluster.node(2).close();
+  const { code, stdout } = await runProgram(['doctor', 'cluster', url, '--json']);
+  const problems = problemsOf((JSON.parse(stdout) as { findings: Finding[] }).findings);
+  assert.equal(code, 1);
+  assert.match(problems, /^warning quorum: 2 of 3/m);
+  assert.match(problems, /^error address: The cluster cannot reach/m);
+  assert.match(problems, /^warning chain: The chain of prices lacks 1 /m);
+  cluster.nodes[2] = await cluster.open(2);
+  await until('a healthy cluster again', healthy);
+});
