@@ -1,12 +1,12 @@
 #!/usr/bin/env node
-// The launcher. It must parse on any Node a machine may have, so that an old one gets an answer
-// instead of a syntax error: keep it to what Node 12 reads, and import everything else late.
+// The launcher. It must parse on old Node versions, so that they print a clear message instead of a
+// syntax error. Use only Node 12 syntax, and import everything else dynamically.
 
 import fs from 'fs';
 
 const built = new URL('../dist/cli/main.js', import.meta.url);
 const source = new URL('../src/cli/main.ts', import.meta.url);
-// A checkout runs its sources, which needs a newer Node than the package: that has only `dist`.
+// A checkout runs the TypeScript sources, so it needs a newer Node than the published package.
 const isCheckout = fs.existsSync(source);
 const needed = isCheckout ? [24, 0] : [22, 15];
 const [major, minor] = process.versions.node.split('.').map(Number);

@@ -1,11 +1,11 @@
 /**
- * One node's HTTP API, asked directly: the point is to hear what this node says, so nothing here
- * follows a leader or tries again.
+ * Direct requests to one node's HTTP API. Callers want this node's own view, so these functions
+ * neither look for the leader nor retry.
  */
 import type { ChainView } from '../base/chain-policy.ts';
 import type { NodeId } from '../base/ids.ts';
 
-/** A question to one node. */
+/** The target node and timeout of a request. */
 export interface Question {
   readonly url: string;
   readonly timeoutMs: number;
@@ -14,9 +14,9 @@ export interface Question {
 type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
 /**
- * The rows of statements that read, all at one point of the log, at the given level.
+ * Runs read-only statements in one transaction at the given read level, and returns their rows.
  *
- * @throws {Error} when the node does not answer, or answers that it cannot
+ * @throws {Error} when the node does not respond, or responds with an error
  */
 export async function readRows(
   question: Question,
@@ -40,7 +40,7 @@ export async function leaderOf(question: Question): Promise<NodeId | null> {
     const id = member(await ask(question, '/leader', null), 'id');
     return typeof id === 'string' ? id : null;
   } catch {
-    // A node that is down or has no leader: the caller asks another one, or later.
+    // The node is down or has no leader. The caller tries another node, or retries later.
     return null;
   }
 }
@@ -57,7 +57,7 @@ export async function chainOf(question: Question): Promise<ChainView | null> {
   }
 }
 
-/** Whether this node can serve and has applied all that was committed. */
+/** Whether this node can serve requests and has applied all committed entries. */
 export async function isReady(question: Question): Promise<boolean> {
   try {
     const timeout = `timeout=${question.timeoutMs}ms`;

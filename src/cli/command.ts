@@ -16,29 +16,29 @@ export interface Argument {
   readonly about: string;
 }
 
-/** A command as declared: everything `--help` shows, and what to do. */
+/** The declaration of a command: its help texts, its options and the function that runs it. */
 export interface CommandSpec<V> {
   readonly name: string;
   readonly summary: string;
-  /** What a reader of its help should know beyond the options. */
+  /** Additional help text, printed after the options. */
   readonly notes: string;
-  /** Null when it takes none. */
+  /** The first positional argument; null if the command takes none. */
   readonly argument: Argument | null;
-  /** The one after it; missing when it takes no more. */
+  /** The second positional argument, if any. */
   readonly second?: Argument;
   readonly options: OptionTable<V>;
-  /** `QUORLITE_` or longer. */
+  /** Prefix of the command's environment variables, such as `QUORLITE_DEV_`. */
   readonly envPrefix: string;
   /** @returns the exit code */
   readonly run: (options: V, argument: string | null, second: string | null) => Promise<number>;
 }
 
-/** Adds a command that only has commands. */
+/** Adds a command that only groups subcommands. */
 export function addGroup(program: Command, name: string, summary: string): Command {
   return program.command(name).summary(summary).description(summary).helpCommand(false);
 }
 
-/** Adds a command to the program; `onExit` hears its exit code. */
+/** Adds a command to the program; `onExit` receives its exit code. */
 export function addCommand<V>(
   program: Command,
   spec: CommandSpec<V>,
@@ -46,7 +46,7 @@ export function addCommand<V>(
 ): void {
   const command = program.command(spec.name).summary(spec.summary).description(spec.summary);
   const hasShort = optionEntries(spec.options).some(([, { short }]) => short !== '');
-  if (hasShort) command.helpOption('-h, --help', 'explain the command');
+  if (hasShort) command.helpOption('-h, --help', 'show this help');
   const expected = [spec.argument, spec.second ?? null].filter((argument) => argument !== null);
   for (const { name, about } of expected) command.argument(name, about);
   for (const [name, option] of optionEntries(spec.options)) {
@@ -68,12 +68,12 @@ export function addCommand<V>(
 /** A command with the flags of a Go program, which it parses itself. */
 export interface GoCommandSpec extends Pick<CommandSpec<never>, 'name' | 'summary' | 'notes'> {
   readonly usage: string;
-  /** Explains the arguments. */
+  /** Help text for the arguments. */
   readonly about: string;
   readonly run: (all: readonly string[]) => Promise<number>;
 }
 
-/** Adds such a command; `onExit` hears its exit code. */
+/** Adds a command that takes Go-style flags; `onExit` receives its exit code. */
 export function addGoCommand(
   program: Command,
   spec: GoCommandSpec,
@@ -105,7 +105,7 @@ function resolve<V>(spec: CommandSpec<V>, given: Readonly<Record<string, string 
   });
 }
 
-/** Where the file is comes from a flag or a variable, before the file can be asked for the rest. */
+/** Returns the path of the configuration file, from `--config` or the environment. */
 function configPath<V>(
   spec: CommandSpec<V>,
   flags: Readonly<Record<string, string | undefined>>,
@@ -126,7 +126,7 @@ function toFlag(name: string, spec: OptionSpec<unknown>): Option {
   const flag = new Option(`${short}--${kebabCase(name)}${value}`, about);
   if (spec.group !== 'Options:') flag.helpGroup(spec.group);
   if (value === '') return flag;
-  // A repeated flag is one list; options that are not lists refuse the comma themselves.
+  // Repeated list flags are joined with commas. For other flags, the last value wins.
   return flag.argParser((value, previous: string | undefined) =>
     previous === undefined || !spec.placeholder.endsWith('…') ? value : `${previous},${value}`,
   );
@@ -135,9 +135,10 @@ function toFlag(name: string, spec: OptionSpec<unknown>): Option {
 function sourcesNote<V>(spec: CommandSpec<V>): string {
   const name = Object.keys(spec.options).at(-1);
   if (name === undefined) return '';
-  const file = 'config' in spec.options ? `, or a line ${kebabCase(name)} = "…" of the file` : '';
+  const file =
+    'config' in spec.options ? `\nor in the --config file (${kebabCase(name)} = "…")` : '';
   return (
-    `\nAny option can also be a variable (${variableName(spec.envPrefix, name)})${file}.\n` +
-    'A flag wins over a variable, a variable over the file.\n'
+    `\nOptions can be set in the environment (${variableName(spec.envPrefix, name)})${file}.\n` +
+    'Flags override environment variables, which override the configuration file.\n'
   );
 }

@@ -24,10 +24,10 @@ import { addUserCommands } from './user/commands.ts';
 
 const URL_ARGUMENT = {
   name: '[url]',
-  about: 'a node, or several with commas between them (default: http://127.0.0.1:4001)',
+  about: 'comma-separated node URLs (default: http://127.0.0.1:4001)',
 } as const;
 
-/** Adds every command. What a command needs is imported when it runs, to keep the others light. */
+/** Adds all commands. Each implementation is imported only when it runs, to keep startup fast. */
 export function addCommands(program: Command, onExit: (code: number) => void): void {
   addServers(program, onExit);
   addSidecarCommands(program, onExit);
@@ -46,9 +46,9 @@ function addServers(program: Command, onExit: (code: number) => void): void {
       name: 'serve',
       summary: 'Run one node.',
       notes:
-        'A new cluster of three: give each node --id, its own addresses, all three peer\n' +
-        'addresses as --join, and --bootstrap-expect 3. SIGTERM hands leadership over and\n' +
-        'leaves cleanly.\n',
+        'To create a three-node cluster, give each node an --id, its own addresses, all three\n' +
+        'peer addresses as --join, and --bootstrap-expect 3. On SIGTERM, the node transfers\n' +
+        'leadership and shuts down cleanly.\n',
       argument: null,
       options: serveOptions,
       envPrefix: 'QUORLITE_',
@@ -64,7 +64,7 @@ function addServers(program: Command, onExit: (code: number) => void): void {
     {
       name: 'dev',
       summary: 'Run a cluster on this machine, in one terminal.',
-      notes: 'Ctrl-C stops all nodes. The data stays; remove the directory to start afresh.\n',
+      notes: 'Ctrl-C stops all nodes. The data is kept; remove the directory to start afresh.\n',
       argument: null,
       options: devOptions,
       envPrefix: 'QUORLITE_DEV_',
@@ -78,8 +78,8 @@ function addServers(program: Command, onExit: (code: number) => void): void {
       name: 'demo',
       summary: 'Kill nodes of a cluster while clients write, and count what was lost.',
       notes:
-        'Starts its own cluster on free ports, ends only what it started, and exits with 1 if\n' +
-        'an acknowledged write is missing or doubled, or if the nodes differ at the end.\n',
+        'Starts its own cluster on free ports, kills only those nodes, and exits with 1 if\n' +
+        'an acknowledged write is missing or duplicated, or if the nodes differ at the end.\n',
       argument: null,
       options: demoOptions,
       envPrefix: 'QUORLITE_DEMO_',
@@ -91,10 +91,10 @@ function addServers(program: Command, onExit: (code: number) => void): void {
     program,
     {
       name: 'recover',
-      summary: 'Make a new cluster of one node when a majority is lost for good.',
+      summary: 'Create a single-node cluster after a majority is permanently lost.',
       notes:
-        'For a node that does not run. Shows what it has, and changes nothing before that is\n' +
-        'confirmed. Look at each node that is left, and recover only the one with the newest\n' +
+        'The node must be stopped. Shows the state of its logs, and changes nothing until you\n' +
+        'confirm. Check every surviving node, and recover only the one with the newest\n' +
         'log; the others join it with empty data directories.\n',
       argument: null,
       options: recoverOptions,
@@ -110,10 +110,10 @@ function addClients(program: Command, onExit: (code: number) => void): void {
     program,
     {
       name: 'shell',
-      summary: 'Type SQL at a cluster, or run a file of it.',
+      summary: 'Run SQL interactively or from a file.',
       notes:
-        'Reads stdin when it is not a terminal. Without a terminal the first error ends the run\n' +
-        'with exit code 1 and the line it is on. In the shell, .help lists its commands.\n',
+        'Also reads scripts from stdin. A script stops at the first error, prints the line\n' +
+        'number and exits with 1. In the shell, .help lists the commands.\n',
       argument: URL_ARGUMENT,
       options: shellOptions,
       envPrefix: 'QUORLITE_SHELL_',
@@ -126,11 +126,14 @@ function addClients(program: Command, onExit: (code: number) => void): void {
     program,
     {
       name: 'backup',
-      summary: 'Save the whole database to a file, as of one moment.',
+      summary: 'Save a consistent copy of a database to a file.',
       notes:
-        'The file is there when it is complete, and takes the place of one with that name.\n' +
-        'Clients go on meanwhile.\n',
-      argument: { name: '[file]', about: 'where to; -, or none in a pipe: standard output' },
+        'The file appears only when it is complete, and replaces any file of the same name.\n' +
+        'Clients can keep using the database during the backup.\n',
+      argument: {
+        name: '[file]',
+        about: 'output file; - for standard output (the default in a pipe)',
+      },
       options: backupOptions,
       envPrefix: 'QUORLITE_BACKUP_',
       run: async (options, file) => (await import('./backup/backup.ts')).backup(options, file),
@@ -143,9 +146,12 @@ function addClients(program: Command, onExit: (code: number) => void): void {
       name: 'load',
       summary: 'Load a SQLite file, or a file of SQL, into a database.',
       notes:
-        'A SQLite file takes the place of the database when all of it is there and checked.\n' +
-        'SQL, such as a dump, is one transaction: at the first error nothing has happened.\n',
-      argument: { name: '[file]', about: 'what to load; -, or none in a pipe: standard input' },
+        'A SQLite file replaces the database after it has been fully received and checked.\n' +
+        'SQL, such as a dump, runs as one transaction: any error rolls all of it back.\n',
+      argument: {
+        name: '[file]',
+        about: 'input file; - for standard input (the default in a pipe)',
+      },
       options: loadOptions,
       envPrefix: 'QUORLITE_LOAD_',
       run: async (options, file) => (await import('./load/load.ts')).load(options, file),
@@ -159,9 +165,9 @@ function addObservers(program: Command, onExit: (code: number) => void): void {
     program,
     {
       name: 'tail',
-      summary: 'Print the rows that are changed, as they are.',
+      summary: 'Print row changes as they are committed.',
       notes:
-        'Each line is a transaction as JSON. A database has to keep its changes for that:\n' +
+        'Prints one line of JSON per transaction. Enable change capture first:\n' +
         'quorlite database set NAME --changes on\n',
       argument: URL_ARGUMENT,
       options: tailOptions,

@@ -16,7 +16,7 @@ async function tryIt(destination: Partial<Destination>): Promise<void> {
   await using _port = await connectTo({ url: null, ...NOBODY, ...destination });
 }
 
-test('connectTo() is content with any answer, and sends credentials', async () => {
+test('connectTo() accepts any response, and sends credentials', async () => {
   await using server = await FakeServer.start(() => refusal(401, 'Unauthorized'));
   await tryIt({ url: server.address, user: { user: 'ann', password: 'x' } });
   const authorization = `Basic ${Buffer.from('ann:x').toString('base64')}`;
@@ -31,7 +31,7 @@ test('connectTo() uses certificates from files', async () => {
   assert.equal(server.seen.length, 2);
 });
 
-test('connectTo() says at once what is wrong, and nothing that is secret', async () => {
+test('connectTo() reports connection errors immediately, without revealing secrets', async () => {
   await using server = await FakeServer.start(() => null, { cert: pem, key: pem });
   const url = server.url.replace('//', '//ann:s3cret@');
   const { address } = server;
@@ -41,10 +41,10 @@ test('connectTo() says at once what is wrong, and nothing that is secret', async
       return !error.message.includes('s3cret');
     });
   };
-  await refuses({ url }, /^Cannot connect to https:\/\/127\S+: .*certificate; name .* --ca$/);
+  await refuses({ url }, /^Cannot connect to https:\/\/127\S+: .*certificate; specify .* --ca$/);
   await refuses({ url: `http://${address}` }, /^Cannot connect to http:.*, write https:/);
   await refuses({ ca: '/missing' }, /^Cannot read \/missing: ENOENT/);
   await refuses({ key: NODE }, /--key without --cert/);
   await server[Symbol.asyncDispose]();
-  await refuses({ url }, /nobody listens there; start a cluster with `quorlite dev`/);
+  await refuses({ url }, /connection refused; start a cluster with `quorlite dev`/);
 });

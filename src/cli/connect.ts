@@ -7,27 +7,27 @@ import type { HttpPort } from '../client/http-port.ts';
 import type { AccessOptions } from './options/access.ts';
 import { askPassword } from './password.ts';
 
-/** Where a cluster is when nothing else is said. */
+/** The node to connect to when no URL is given. */
 const DEFAULT_ADDRESS = '127.0.0.1:4001';
 
-/** A node that is there answers sooner than this, or at least accepts the connection. */
+/** Time within which a running node responds, or at least accepts the connection. */
 const REACH_MS = 2000;
 
-/** Where to connect to, and as whom. */
+/** The nodes to connect to, and the credentials to use. */
 export interface Destination extends AccessOptions {
-  /** One node or more, with commas between them; null: the usual one on this machine. */
+  /** Comma-separated node URLs; null means `DEFAULT_ADDRESS`. */
   readonly url: string | null;
-  /** Asks the nodes for the others. Default true. */
+  /** Whether to discover the other nodes of the cluster. Default true. */
   readonly discover?: boolean;
 }
 
 /**
- * A database of the nodes that a user has named.
+ * Connects to a database on the nodes that the user specified.
  *
- * The client goes on trying as long as a call may take. Someone who typed a wrong address, or has
- * the wrong certificate, wants to know at once, so one of the nodes must answer now.
+ * The client normally retries until a call times out. To report a wrong address or certificate
+ * immediately, this function first checks that at least one node is reachable.
  *
- * @throws {QuorliteError} `address` when none does; `configuration` when a file cannot be read
+ * @throws {QuorliteError} `address` if no node is reachable; `configuration` for an unreadable file
  */
 export async function connectTo(destination: Destination, database = 'main'): Promise<HttpPort> {
   const { url, token, user, discover = true } = destination;
@@ -50,7 +50,7 @@ export async function connectTo(destination: Destination, database = 'main'): Pr
   }
 }
 
-/** Undefined when nothing is said about certificates. */
+/** Returns the TLS settings, or undefined if no TLS option was given. */
 function tlsOf({ ca, cert, key, insecure }: AccessOptions): TlsOptions | undefined {
   if (key !== null && cert === null) {
     throw new QuorliteError('configuration', 'Cannot use --key without --cert');
@@ -69,24 +69,24 @@ function readText(file: string | null): string | undefined {
   }
 }
 
-/** @throws when nobody is there, or they do not understand each other */
+/** @throws if the node is unreachable, or the TLS handshake fails */
 async function reach(port: HttpPort, node: string): Promise<void> {
   const outcome = await port.ask(node, '/readyz?noleader', REACH_MS);
-  // A node that accepts connections and is slow to answer is there.
+  // A node that accepts the connection counts as reachable, even if it responds slowly.
   if (outcome.kind === 'answered' || (outcome.kind === 'lost' && outcome.timedOut)) return;
   const { reason } = outcome;
   const code = (reason as NodeJS.ErrnoException).code ?? '';
   if (code === 'ECONNREFUSED') {
-    const advice = 'start a cluster with `quorlite dev`, or name one of its nodes';
-    throw new Error(`nobody listens there; ${advice}`);
+    const advice = 'start a cluster with `quorlite dev`, or give the URL of a running node';
+    throw new Error(`connection refused; ${advice}`);
   }
   if (/CERT|^UNABLE_TO_/.test(code)) {
-    // Node.js goes on with advice of its own.
+    // Drop the advice that Node.js appends after the semicolon.
     const [problem] = reason.message.split(';');
-    throw new Error(`${problem}; name the file of its authority with --ca`);
+    throw new Error(`${problem}; specify the CA certificate with --ca`);
   }
   if (code === 'ECONNRESET' && node.startsWith('http:')) {
-    throw new Error('it ends the connection; if it has a certificate, write https://');
+    throw new Error('the node closed the connection; if it uses TLS, write https://');
   }
   throw reason;
 }

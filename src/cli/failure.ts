@@ -1,8 +1,8 @@
 import { messageOf, QuorliteError } from '../base/errors.ts';
 
-const FREE_SPACE = 'Free some space and start again; what was acknowledged is not lost';
+const FREE_SPACE = 'Free some space and start again; no acknowledged writes were lost';
 
-/** An error that ends the program, as one line for people: what happened, and what to do. */
+/** Formats a fatal error as one line, and adds advice if the disk is full. */
 export function describeFailure(error: unknown): string {
   const message = messageOf(error).replaceAll(/\s*\n\s*/g, ' ');
   const full = error instanceof QuorliteError && error.code === 'disk-full';

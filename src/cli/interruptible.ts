@@ -2,11 +2,11 @@ import { QuorliteError } from '../base/errors.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-/** Runs `use`, which leaves nothing half done, with a signal that Ctrl-C or `kill` aborts. */
+/** Calls `use` with a signal that Ctrl-C or `kill` aborts. `use` must do its own cleanup. */
 export async function interruptible<T>(use: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const interruption = new AbortController();
   const interrupt = (): void => {
-    interruption.abort(new QuorliteError('stopping', 'Cannot go on: interrupted'));
+    interruption.abort(new QuorliteError('stopping', 'Cannot continue: interrupted'));
   };
   for (const name of SIGNALS) process.once(name, interrupt);
   try {
@@ -16,7 +16,7 @@ export async function interruptible<T>(use: (signal: AbortSignal) => Promise<T>)
   }
 }
 
-/** Standard input, for which nobody waits any more once `signal` is aborted. */
+/** Returns standard input as text. The stream is destroyed when `signal` is aborted. */
 export function standardInput(signal: AbortSignal): AsyncIterable<string> {
   const { stdin } = process;
   signal.addEventListener('abort', () => stdin.destroy(signal.reason as Error), { once: true });

@@ -5,27 +5,27 @@ import path from 'node:path';
 import { findFreePorts } from './ports.ts';
 import { localCluster, NodeProcess, type NodeEvents } from './processes.ts';
 
-/** A clean end may hand leadership over; after this it is killed. */
+/** Time a node gets to transfer leadership and shut down before it is killed. */
 const STOP_MS = 5000;
 
-/** Nodes of a cluster in child processes, and the folder they live in. */
+/** A cluster of child processes, and the directory that holds their data. */
 export interface LocalCluster extends AsyncDisposable {
   readonly nodes: readonly NodeProcess[];
   readonly urls: readonly string[];
   readonly directory: string;
 }
 
-/** What cluster to make. */
+/** Settings for `makeLocalCluster`. */
 export interface LocalClusterSettings {
   readonly nodes: number;
-  /** Null: a temporary folder that goes with the cluster. */
+  /** The data directory. If null, a temporary one is created, and removed on disposal. */
   readonly directory: string | null;
-  /** Further arguments of every node. */
+  /** Additional command-line arguments for every node. */
   readonly args: readonly string[];
   readonly events: NodeEvents;
 }
 
-/** Makes a cluster on free ports; nothing runs yet. Disposing ends what runs and cleans up. */
+/** Prepares a cluster on free ports without starting it. Disposal stops the nodes and cleans up. */
 export async function makeLocalCluster(settings: LocalClusterSettings): Promise<LocalCluster> {
   const temporary = settings.directory === null;
   const directory =

@@ -9,16 +9,16 @@ type LineLevel = 'debug' | 'info' | 'warn' | 'error';
 
 const LEVELS: readonly LineLevel[] = ['debug', 'info', 'warn', 'error'];
 const COLORS = { debug: 'gray', info: 'green', warn: 'yellow', error: 'red' } as const;
-/** From the first column of a pretty line to its message. */
+/** The position of the time of day within an ISO timestamp. */
 const TIME = { from: 11, to: 23 } as const;
 
-/** How to write lines for people. */
+/** The minimum level and the format of log output. */
 export interface LoggerSettings {
   readonly level: LogLevel;
   readonly format: LogFormat;
 }
 
-/** A logger to stderr; synchronous, so that the last words before an exit are never lost. */
+/** Creates a logger that writes to stderr synchronously, so that no lines are lost on exit. */
 export function createLogger(settings: LoggerSettings): Logger {
   const { level } = settings;
   if (level === 'off') return makeLogger(() => undefined, {});
@@ -30,7 +30,7 @@ export function createLogger(settings: LoggerSettings): Logger {
   return makeLogger((candidate) => (enabled(candidate) ? writer(candidate) : undefined), {});
 }
 
-/** One line for people: time, level, message, fields. */
+/** Formats a human-readable log line: time, level, message, fields. */
 export function prettyLine(level: LineLevel, message: string, fields: LogFields): string {
   const time = new Date().toISOString().slice(TIME.from, TIME.to);
   const word = styleText(COLORS[level], level.padEnd(5), { stream: process.stderr });
@@ -71,7 +71,7 @@ function jsonWriter(level: LineLevel): (level: LineLevel) => Write {
   return (candidate) => (message, fields) => output[candidate](toPlain(fields), message);
 }
 
-/** Errors as their message: the stack helps nobody in a line. */
+/** Replaces each Error with its message, to keep stack traces out of log lines. */
 function toPlain(fields: LogFields): LogFields {
   const plain: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(fields)) {

@@ -1,7 +1,7 @@
 import type { Protocol } from '../base/chain-policy.ts';
 import { connect } from '../client/connect.ts';
 
-/** A conversion copies the database. */
+/** Timeout for changing the protocol. It is long because the conversion copies the database. */
 const CONVERSION_MS = 60_000;
 
 /**

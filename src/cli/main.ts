@@ -1,8 +1,8 @@
-// The program; bin/quorlite.js starts it once it has looked at the version of Node.
+// The entry point. bin/quorlite.js imports it after checking the Node version.
 
 import { run } from './run.ts';
 
-/** Resolves when a pipe has taken everything, or nobody reads it any more. */
+/** Resolves when the stream is flushed, or its reader has closed the pipe. */
 function taken(stream: NodeJS.WriteStream): Promise<void> {
   return new Promise((resolve) => {
     stream.once('error', () => {

@@ -1,4 +1,4 @@
-/** The options of the commands: flags, variables, keys of the file and the help come from here. */
+/** Option definitions, from which flags, environment variables, TOML keys and help are derived. */
 import { BACKUP_FORMATS, type BackupFormat } from '../api/backup.ts';
 import type { Protocol } from '../base/chain-policy.ts';
 import { READ_LEVELS, type ReadLevel } from '../base/read-level.ts';
@@ -7,23 +7,23 @@ import { accessOptions, type AccessOptions } from './options/access.ts';
 import { option, optional, type OptionTable } from './options/table.ts';
 import { count, duration, filePath, flag, oneOf, size, text, textList } from './options/value.ts';
 
-/** A cluster of more voters than this only gets slower. */
+/** Maximum number of initial nodes. More voters would only slow the cluster down. */
 export const NODES_MAX = 9;
-/** To choose from. */
+/** Valid values of `--log-level`. */
 export const LOG_LEVELS: readonly LogLevel[] = ['debug', 'info', 'warn', 'error', 'off'];
-/** To choose from. */
+/** Valid values of `--log-format`. */
 export const LOG_FORMATS: readonly LogFormat[] = ['auto', 'pretty', 'json'];
 
-/** Which lines are written. */
+/** The minimum severity of messages to log. */
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'off';
 
-/** How lines are written; `auto` is `pretty` on a terminal and `json` otherwise. */
+/** The log format; `auto` is `pretty` on a terminal and `json` otherwise. */
 export type LogFormat = 'auto' | 'pretty' | 'json';
 
 /** How the shell prints rows. */
 export type RowMode = (typeof ROW_MODES)[number];
 
-/** What the shell takes for a mode. */
+/** Valid output modes of the shell. */
 export const ROW_MODES = [
   'table',
   'box',
@@ -38,7 +38,7 @@ export const ROW_MODES = [
   'insert',
 ] as const;
 
-/** `quorlite dev`. */
+/** Options of `quorlite dev`. */
 export interface DevOptions {
   readonly nodes: number;
   readonly data: string;
@@ -47,25 +47,25 @@ export interface DevOptions {
   readonly logLevel: LogLevel;
 }
 
-/** `quorlite shell`. */
+/** Options of `quorlite shell`. */
 export interface ShellOptions extends AccessOptions {
   readonly db: string;
   readonly command: string | null;
   readonly file: string | null;
   readonly level: ReadLevel;
   readonly mode: RowMode;
-  /** Milliseconds. */
+  /** Request timeout in milliseconds. */
   readonly timeout: number;
 }
 
-/** `quorlite verify`; milliseconds. */
+/** Options of `quorlite verify`. The timeout is in milliseconds. */
 export interface VerifyOptions extends AccessOptions {
   readonly db: string;
   readonly full: boolean;
   readonly timeout: number;
 }
 
-/** `quorlite backup`. */
+/** Options of `quorlite backup`. */
 export interface BackupOptions extends AccessOptions {
   readonly url: string | null;
   readonly db: string;
@@ -75,26 +75,26 @@ export interface BackupOptions extends AccessOptions {
   readonly tables: readonly string[];
 }
 
-/** `quorlite tail`. */
+/** Options of `quorlite tail`. */
 export interface TailOptions extends AccessOptions {
   readonly db: string;
   readonly since: string | null;
   readonly tables: readonly string[];
 }
 
-/** `quorlite load`. */
+/** Options of `quorlite load`. */
 export interface LoadOptions extends AccessOptions {
   readonly url: string | null;
   readonly db: string;
   readonly create: boolean;
 }
 
-/** `quorlite database`. */
+/** Options of `quorlite database`. */
 export interface ClusterOptions extends AccessOptions {
   readonly url: string | null;
 }
 
-/** `quorlite database set`; what is not given stays as it is. */
+/** Options of `quorlite database set`. Null leaves a setting unchanged. */
 export interface SetOptions extends ClusterOptions, ProtocolOptions {
   readonly maxSize: number | null;
   readonly statementTimeout: number | null;
@@ -105,12 +105,12 @@ export interface SetOptions extends ClusterOptions, ProtocolOptions {
   readonly changesAge: number | null;
 }
 
-/** `quorlite database drop`. */
+/** Options of `quorlite database drop`. */
 export interface DropOptions extends ClusterOptions {
   readonly yes: boolean;
 }
 
-/** `quorlite recover`; the path is absolute. */
+/** Options of `quorlite recover`; the path is absolute. */
 export interface RecoverOptions {
   readonly data: string;
   readonly dryRun: boolean;
@@ -118,7 +118,7 @@ export interface RecoverOptions {
   readonly json: boolean;
 }
 
-/** `quorlite demo`. */
+/** Options of `quorlite demo`. */
 export interface DemoOptions {
   readonly protocol: Protocol;
   readonly seconds: number;
@@ -127,156 +127,161 @@ export interface DemoOptions {
   readonly seed: number | null;
 }
 
-/** The table of `dev`. */
+/** Option definitions for `dev`. */
 export const devOptions: OptionTable<DevOptions> = {
-  nodes: option(count({ min: 1, max: NODES_MAX }), { about: 'how many nodes', default: '3' }),
+  nodes: option(count({ min: 1, max: NODES_MAX }), { about: 'number of nodes', default: '3' }),
   data: option(filePath('directory'), {
-    about: 'where their data stays from one run to the next',
+    about: 'data directory, kept between runs',
     default: './quorlite-dev',
   }),
   protocol: optional(oneOf(['raft', 'chain']), {
-    about: 'how the database main is replicated; without it as in the last run, at first raft',
+    about: 'replication protocol of the database main (default: as in the last run, or raft)',
   }),
   httpBase: option(count({ min: 1, max: 65_000 }), {
-    about: 'port of the first node; every node takes two',
+    about: 'HTTP port of the first node; each node uses two consecutive ports',
     default: '4001',
   }),
-  logLevel: option(oneOf(LOG_LEVELS), { about: 'lines of the nodes to show', default: 'warn' }),
+  logLevel: option(oneOf(LOG_LEVELS), { about: 'log level of the nodes', default: 'warn' }),
 };
 
 const url = optional(text('url'), {
-  about: 'a node, or several with commas between them; without it http://127.0.0.1:4001',
+  about: 'comma-separated node URLs (default: http://127.0.0.1:4001)',
 });
-const db = option(text('name'), { about: 'the database', default: 'main' });
+const db = option(text('name'), { about: 'database name', default: 'main' });
 
-/** The table of `shell`. */
+/** Option definitions for `shell`. */
 export const shellOptions: OptionTable<ShellOptions> = {
   db,
-  command: optional(text('sql'), { about: 'run this and leave' }),
-  file: optional(filePath('file'), { about: 'run the statements of a file and leave' }),
-  level: option(oneOf(READ_LEVELS), { about: 'how fresh reads are', default: 'weak' }),
+  command: optional(text('sql'), { about: 'run this SQL and exit' }),
+  file: optional(filePath('file'), { about: 'run the statements in this file and exit' }),
+  level: option(oneOf(READ_LEVELS), { about: 'read consistency level', default: 'weak' }),
   mode: option(
     { ...oneOf(ROW_MODES), placeholder: 'mode' },
-    { about: `how rows are printed: ${ROW_MODES.join(', ')}`, default: 'table' },
+    { about: `output format: ${ROW_MODES.join(', ')}`, default: 'table' },
   ),
   timeout: option(duration({ min: '100ms', max: '1h' }), {
-    about: 'how long a request may take',
+    about: 'request timeout',
     default: '30s',
   }),
   ...accessOptions,
 };
 
-/** The table of `verify`. */
+/** Option definitions for `verify`. */
 export const verifyOptions: OptionTable<VerifyOptions> = {
   db,
   full: option(flag(), {
-    about: 'every node reads its whole database from the disk',
+    about: 'make every node read and hash its whole database on disk',
     default: 'false',
   }),
   timeout: option(duration({ min: '100ms', max: '1h' }), {
-    about: 'how long the nodes may take',
+    about: 'how long to wait for the nodes',
     default: '30s',
   }),
   ...accessOptions,
 };
 
-/** The table of `backup`. */
+/** Option definitions for `backup`. */
 export const backupOptions: OptionTable<BackupOptions> = {
   url,
   db,
   format: option(oneOf(BACKUP_FORMATS), {
-    about: 'a SQLite file, in WAL mode or (delete) not, or the SQL that makes the database',
+    about: 'binary: SQLite file in WAL mode; delete: in DELETE journal mode; sql: SQL dump',
     default: 'binary',
   }),
   vacuum: option(flag(), { about: 'leave unused space out of the file', default: 'false' }),
-  compress: option(flag(), { about: 'compress it with gzip', default: 'false' }),
+  compress: option(flag(), { about: 'compress the backup with gzip', default: 'false' }),
   tables: option(textList('table'), {
-    about: 'with --format sql: only these, with their indexes and triggers',
+    about: 'with --format sql: dump only these tables, with their indexes and triggers',
     default: '',
   }),
   ...accessOptions,
 };
 
-/** The table of `load`. */
+/** Option definitions for `load`. */
 export const loadOptions: OptionTable<LoadOptions> = {
   url,
   db,
-  create: option(flag(), { about: 'make the database if there is none', default: 'false' }),
+  create: option(flag(), { about: 'create the database if it does not exist', default: 'false' }),
   ...accessOptions,
 };
 
-/** The table of most commands of `database`. */
+/** Option definitions for most commands of `database`. */
 export const clusterOptions: OptionTable<ClusterOptions> = { url, ...accessOptions };
 
-/** The table of `tail`. */
+/** Option definitions for `tail`. */
 export const tailOptions: OptionTable<TailOptions> = {
   db,
   since: optional(text('id'), {
-    about: 'begin after this transaction, of which "id" was printed; none: with the next one',
+    about: 'start after the transaction with this "id" (default: print only new transactions)',
   }),
-  tables: option(textList('table'), { about: 'only changes of these', default: '' }),
+  tables: option(textList('table'), { about: 'print only changes to these tables', default: '' }),
   ...accessOptions,
 };
 
-/** The table of `database set`. */
+/** Option definitions for `database set`. */
 export const setOptions: OptionTable<SetOptions> = {
   url,
   maxSize: optional(size({ min: '0', max: '64TiB' }), {
-    about: 'it does not grow beyond this; 0: no limit',
+    about: 'maximum database size; 0 means no limit',
   }),
   statementTimeout: optional(duration({ min: '0', max: '24h' }), {
-    about: 'limit of one statement; 0: that of each node',
+    about: "time limit per statement; 0 uses each node's own limit",
   }),
   optimize: optional(duration({ min: '0', max: '24000h' }), {
-    about: 'how often the statistics for queries are renewed, while nobody writes; 0: never',
+    about: 'interval between updates of query planner statistics, run when idle; 0 disables',
   }),
   vacuum: optional(duration({ min: '0', max: '24000h' }), {
-    about: 'how often unused space is removed, while nobody writes; 0: never',
+    about: 'interval between automatic VACUUMs, run when idle; 0 disables',
   }),
   changes: optional(oneOf(['on', 'off']), {
-    about: 'keep which rows are changed, for quorlite tail and others who follow the database',
+    about: 'record row changes for quorlite tail and other change feed consumers',
   }),
   changesSize: optional(size({ min: '64KiB', max: '64TiB' }), {
-    about: 'how much of that is kept, about',
+    about: 'approximate size limit of the recorded changes',
   }),
-  changesAge: optional(duration({ min: '1s', max: '24000h' }), { about: 'and for how long' }),
+  changesAge: optional(duration({ min: '1s', max: '24000h' }), {
+    about: 'how long recorded changes are kept',
+  }),
   ...protocolOptions,
   ...accessOptions,
 };
 
-/** The table of `database drop`. */
+/** Option definitions for `database drop`. */
 export const dropOptions: OptionTable<DropOptions> = {
   url,
-  yes: option(flag(), { about: 'do not ask', default: 'false' }),
+  yes: option(flag(), { about: 'do not ask for confirmation', default: 'false' }),
   ...accessOptions,
 };
 
-/** The table of `recover`. */
+/** Option definitions for `recover`. */
 export const recoverOptions: OptionTable<RecoverOptions> = {
   data: option(filePath('directory'), {
     about: 'data directory of the node',
     default: './quorlite-data',
   }),
-  dryRun: option(flag(), { about: 'only show what the node has', default: 'false' }),
-  yes: option(flag(), { about: 'make the new cluster without a question', default: 'false' }),
-  json: option(flag(), { about: 'print JSON, and ask nothing', default: 'false' }),
+  dryRun: option(flag(), { about: "only show the state of the node's logs", default: 'false' }),
+  yes: option(flag(), {
+    about: 'create the new cluster without asking for confirmation',
+    default: 'false',
+  }),
+  json: option(flag(), { about: 'print JSON and do not prompt', default: 'false' }),
 };
 
-/** The table of `demo`. */
+/** Option definitions for `demo`. */
 export const demoOptions: OptionTable<DemoOptions> = {
   protocol: option(oneOf(['raft', 'chain']), {
-    about: 'how the database is replicated',
+    about: 'replication protocol',
     default: 'raft',
   }),
   seconds: option(count({ min: 1, max: 86_400 }), {
-    about: 'how long nodes are killed',
+    about: 'how long to keep killing nodes',
     default: '30',
   }),
-  nodes: option(count({ min: 3, max: NODES_MAX }), { about: 'how many nodes', default: '3' }),
+  nodes: option(count({ min: 3, max: NODES_MAX }), { about: 'number of nodes', default: '3' }),
   data: optional(filePath('directory'), {
-    about: 'where the nodes live; without it a temporary folder, removed at the end',
+    about: 'data directory (default: a temporary directory, removed on exit)',
   }),
   seed: optional(count({ min: 0, max: 2 ** 32 - 1 }), {
-    about: 'repeats the choice of victims and pauses',
+    about: 'random seed that determines which nodes are killed, and when',
   }),
 };

@@ -5,13 +5,13 @@ import { text } from 'node:stream/consumers';
 import { QuorliteError } from '../base/errors.ts';
 
 /**
- * The password that `user` logs in with, asked for in the terminal, which does not show it.
+ * Prompts for the password of `user` without echoing it.
  *
- * @throws {QuorliteError} `configuration` when there is no terminal, or it is not given
+ * @throws {QuorliteError} `configuration` when there is no terminal, or the prompt is cancelled
  */
 export async function askPassword(user: string): Promise<string> {
   if (!process.stdin.isTTY) {
-    const advice = 'write --user NAME:PASSWORD, or better a variable with that, or use a token';
+    const advice = 'give --user NAME:PASSWORD (safer: in the environment), or use a token';
     throw refusal(`Cannot ask for the password of ${user} without a terminal: ${advice}`);
   }
   const [password = ''] = await askSecrets([`Password of ${user}: `]);
@@ -19,10 +19,10 @@ export async function askPassword(user: string): Promise<string> {
 }
 
 /**
- * A new password for `user`: asked for twice in the terminal, or else all of standard input
- * without the end of its last line. It is no argument, which everybody on the machine could see.
+ * Reads a new password for `user`. Prompts twice on a terminal; otherwise reads standard input and
+ * drops the final newline. A command-line argument would be visible to other local users.
  *
- * @throws {QuorliteError} `configuration` when there is none
+ * @throws {QuorliteError} `configuration` when the password is empty or the two entries differ
  */
 export async function readNewPassword(user: string): Promise<string> {
   const attempt = `Cannot set the password of ${user}`;
@@ -33,13 +33,13 @@ export async function readNewPassword(user: string): Promise<string> {
   }
   const [password = '', again] = await askSecrets([`New password of ${user}: `, 'Once more: ']);
   if (password === '') throw refusal(`${attempt}: it is empty`);
-  if (password !== again) throw refusal(`${attempt}: the two are different`);
+  if (password !== again) throw refusal(`${attempt}: the passwords do not match`);
   return password;
 }
 
-/** One interface for all of them: what is typed early belongs to the next question. */
+/** Prompts without echo. All prompts share one readline interface, so type-ahead is not lost. */
 async function askSecrets(questions: readonly string[]): Promise<readonly string[]> {
-  // readline writes what is typed in place of the terminal: to nowhere.
+  // Discard readline's output, so that the typed password is not echoed.
   const output = new Writable({ write: (_chunk, _encoding, done) => done() });
   const terminal = createInterface({
     input: process.stdin,
@@ -54,8 +54,8 @@ async function askSecrets(questions: readonly string[]): Promise<readonly string
       process.stderr.write(question);
       const line = await lines.next();
       process.stderr.write('\n');
-      // Ctrl-C and Ctrl-D end it.
-      if (line.done === true) throw refusal('Cannot go on without a password');
+      // The user pressed Ctrl-C or Ctrl-D.
+      if (line.done === true) throw refusal('Cannot continue without a password');
       answers.push(line.value);
     }
     return answers;

@@ -2,15 +2,15 @@ import { randomInt } from 'node:crypto';
 import { createServer } from 'node:net';
 
 /**
- * Below the range from which systems take the local end of a connection (32768 on Linux, 49152
- * elsewhere): there, the port of a node that is down can be taken by whoever connects somewhere,
- * even by a peer that keeps trying to connect to that very port.
+ * This range is below the ephemeral ports (from 32768 on Linux, 49152 elsewhere). While a node is
+ * down, any outgoing connection could take its port if it were ephemeral, even the connection of a
+ * peer that is trying to reach that port.
  */
 const FREE_PORTS = { low: 12_000, high: 32_000 } as const;
 const TRIES_MAX = 1000;
 const HOST = '127.0.0.1';
 
-/** Whether nobody listens on a port of this machine. */
+/** Whether `port` can be bound on 127.0.0.1. */
 export async function isPortFree(port: number): Promise<boolean> {
   const server = createServer();
   const { promise, resolve } = Promise.withResolvers<boolean>();
@@ -19,7 +19,7 @@ export async function isPortFree(port: number): Promise<boolean> {
   return promise;
 }
 
-/** Different ports of this machine on which nobody listens. */
+/** Finds up to `wanted` distinct free ports on this machine. */
 export async function findFreePorts(wanted: number): Promise<readonly number[]> {
   const found = new Set<number>();
   for (let tries = 0; tries < TRIES_MAX && found.size < wanted; tries++) {

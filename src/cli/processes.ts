@@ -1,8 +1,8 @@
 /**
- * Nodes as child processes, for `dev`, `demo` and tests.
+ * Runs nodes as child processes, for `dev`, `demo` and tests.
  *
- * A child is a process of its own group, so that Ctrl-C in a terminal reaches only its parent, and
- * it watches the channel to its parent, so that it ends even when the parent is killed.
+ * Each child has its own process group, so that Ctrl-C in a terminal reaches only the parent. A
+ * child exits when its IPC channel closes, so that it does not outlive a killed parent.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import path from 'node:path';
@@ -18,15 +18,15 @@ export interface NodeSpec {
   readonly directory: string;
   readonly http: Address;
   readonly peer: Address;
-  /** A command with the options of `serve`; missing: `serve` itself. */
+  /** The subcommand to run instead of `serve`. It must accept the options of `serve`. */
   readonly command?: 'sidecar';
-  /** Its further arguments. */
+  /** Additional command-line arguments. */
   readonly args: readonly string[];
-  /** Words before the program, of something that becomes it, such as `env` or `nsenter`. */
+  /** A wrapper command that execs the program, such as `env` or `nsenter`, with its arguments. */
   readonly prefix: readonly string[];
 }
 
-/** A line that a node wrote. */
+/** A line of a node's output. */
 export interface NodeLine {
   readonly id: NodeId;
   readonly stream: 'stdout' | 'stderr';
@@ -38,29 +38,29 @@ export interface NodeExit {
   readonly id: NodeId;
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
-  /** Its last lines on stderr, which hold the reason. */
+  /** The last lines on stderr, which usually explain the exit. */
   readonly lastLines: readonly string[];
 }
 
-/** What a node tells the process that runs it. */
+/** Callbacks for the output and the exit of a node process. */
 export interface NodeEvents {
   readonly onLine: (line: NodeLine) => void;
-  /** Every end, wanted or not. */
+  /** Called on every exit, expected or not. */
   readonly onExit: (exit: NodeExit) => void;
 }
 
-/** Set for children: leave when the channel to the parent closes. */
+/** The environment variable that makes a child exit when its IPC channel closes. */
 export const SUPERVISED_VARIABLE = 'QUORLITE_SUPERVISED';
 
 const HOST = '127.0.0.1';
 const LAST_LINES_MAX = 10;
-/** Beside the nodes: compiled code, which makes them start in half the time. */
+/** The compile cache, next to the data directories. It halves the startup time of a node. */
 const CODE_CACHE = '.code-cache';
 
 /** The nodes of a cluster on this machine: n1, n2, … in folders of `directory`. */
 export function localCluster(settings: {
   readonly directory: string;
-  /** Two for every node: clients, then peers. */
+  /** Two ports per node: the HTTP port, then the peer port. */
   readonly ports: readonly number[];
   readonly args: readonly string[];
 }): readonly NodeSpec[] {
@@ -77,7 +77,7 @@ export function localCluster(settings: {
   }));
 }
 
-/** The command line of a node, from the program on. */
+/** Returns the script path and arguments that start a node. */
 export function nodeCommand(spec: NodeSpec): readonly string[] {
   const own = fileURLToPath(import.meta.url);
   const program = path.join(path.dirname(own), `main${path.extname(own)}`);
@@ -121,7 +121,7 @@ export class NodeProcess {
     return `http://${this.spec.http}`;
   }
 
-  /** Starts it; `started` and `exited` then speak of this process. Does nothing while it runs. */
+  /** Starts the process unless it is running. `started` and `exited` then refer to the new one. */
   start(): void {
     if (this.#child !== null) return;
     const words = [...this.spec.prefix, process.execPath, ...nodeCommand(this.spec)];
@@ -144,7 +144,7 @@ export class NodeProcess {
     this.#exited = exited.promise;
     child.on('message', () => listening.resolve());
     child.on('error', (error) => lastLines.push(error.message));
-    // `close` comes after the last line was read; without a process there is only `error`.
+    // `close` fires after all output has been read. A failed spawn is reported through `error`.
     child.once('close', (code, signal) => {
       this.#child = null;
       const exit = { id: this.spec.id, code, signal, lastLines };
@@ -154,24 +154,24 @@ export class NodeProcess {
     });
   }
 
-  /** Resolves once it answers requests; false when it ended before. */
+  /** Resolves with true when the node is listening, or with false if it exited first. */
   async started(): Promise<boolean> {
     await this.#listening;
     return this.running;
   }
 
-  /** Resolves with how it ended; at once when it never ran. */
+  /** Waits for the process to exit. Resolves with null if it was never started. */
   async exited(): Promise<NodeExit | null> {
     return this.#exited;
   }
 
-  /** kill -9, and waits until it is gone. */
+  /** Sends SIGKILL and waits for the process to exit. */
   async kill(): Promise<void> {
     this.#child?.kill('SIGKILL');
     await this.#exited;
   }
 
-  /** Asks it to leave cleanly, and kills it when that takes longer than `graceMs`. */
+  /** Sends SIGTERM, then SIGKILL if the process has not exited within `graceMs`. */
   async stop(graceMs: number): Promise<void> {
     if (this.#child === null) return;
     this.#child.kill('SIGTERM');
@@ -193,13 +193,13 @@ export class NodeProcess {
   }
 }
 
-/** Words for how a process ended. */
+/** Describes how a process exited. */
 export function describeExit(exit: NodeExit): string {
   if (exit.signal !== null) return `was killed by ${exit.signal}`;
   return exit.code === 0 ? 'stopped' : `stopped with exit code ${exit.code ?? 'unknown'}`;
 }
 
-/** Children get their options from flags alone: what is set for this process is not for them. */
+/** Builds a child's environment without the `QUORLITE_*` options, which are for the parent. */
 function childEnvironment(codeCache: string): NodeJS.ProcessEnv {
   const kept = Object.entries(process.env).filter(
     ([name]) => !name.startsWith('QUORLITE_') || name === 'QUORLITE_DEBUG',

@@ -9,7 +9,7 @@ function record(isTTY: boolean): { readonly written: string[]; readonly progress
   return { written, progress: new Progress(output, 1000) };
 }
 
-test('Progress draws a bar on a terminal and takes it away', () => {
+test('Progress draws a bar on a terminal and erases it', () => {
   const { written, progress } = record(true);
   progress.update(500, '7 statements');
   progress.finish('9 statements');
@@ -18,7 +18,7 @@ test('Progress draws a bar on a terminal and takes it away', () => {
   assert.match(written[2] ?? '', /^9 statements in \d+\.\d\d s\n$/);
 });
 
-test('Progress writes one plain line when nobody watches', () => {
+test('Progress writes one plain line when the output is not a terminal', () => {
   const { written, progress } = record(false);
   progress.update(500, '7 statements');
   progress.finish('1 statement');

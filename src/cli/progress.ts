@@ -2,20 +2,20 @@ import { stat } from 'node:fs/promises';
 
 import { messageOf, QuorliteError } from '../base/errors.ts';
 
-/** Where a bar is drawn: stderr, or a twin in tests. */
+/** The stream for the progress bar: stderr, or a fake in tests. */
 export interface ProgressOutput {
   readonly isTTY: boolean;
   readonly columns: number | undefined;
   write(text: string): unknown;
 }
 
-/** Redraws are for eyes. */
+/** Minimum time between redraws. */
 const REDRAW_MS = 100;
 const BAR_WIDTH_MAX = 40;
-/** Percentage and counts beside the bar. */
+/** Columns reserved for the percentage and counts next to the bar. */
 const TEXT_WIDTH = 36;
 
-/** Shows how much of a file was used; nothing but the last line when nobody watches. */
+/** A progress bar. If the output is not a terminal, only the final summary is printed. */
 export class Progress {
   readonly #output: ProgressOutput;
   readonly #bytesTotal: number | null;
@@ -23,13 +23,17 @@ export class Progress {
   #drawnMs = -Infinity;
   #bytes = 0;
 
-  /** `bytesTotal` is null when nobody knows it: then there is no bar. */
+  /** If the size is unknown, `bytesTotal` is null and only the text is shown, without a bar. */
   constructor(output: ProgressOutput, bytesTotal: number | null) {
     this.#output = output;
     this.#bytesTotal = bytesTotal;
   }
 
-  /** For a file, on stderr. @throws {QuorliteError} `configuration` when it cannot be read */
+  /**
+   * Creates a progress bar for `file`.
+   *
+   * @throws {QuorliteError} `configuration` if the file cannot be read
+   */
   static async of(file: string): Promise<Progress> {
     try {
       return new Progress(process.stderr, (await stat(file)).size);
@@ -39,7 +43,7 @@ export class Progress {
     }
   }
 
-  /** Redraws the bar when it is time to; `what` says what was done, such as `7 statements`. */
+  /** Redraws the bar, at most every `REDRAW_MS`. `what` is a label such as `7 statements`. */
   update(bytes: number, what: string): void {
     const now = performance.now();
     if (!this.#output.isTTY || now - this.#drawnMs < REDRAW_MS) return;
@@ -57,7 +61,7 @@ export class Progress {
     this.#output.write(`\r\x1b[K${bar} ${percent} % ${what}`);
   }
 
-  /** Passes `pieces` on, and shows how many bytes they had so far. */
+  /** Yields `pieces` unchanged, and shows the running byte count. */
   async *count(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     for await (const piece of pieces) {
       yield piece;
@@ -66,18 +70,18 @@ export class Progress {
     }
   }
 
-  /** The bytes that `count` has passed on, for people. */
+  /** The number of bytes that `count` has seen, formatted in megabytes. */
   get counted(): string {
     return `${(this.#bytes / 1e6).toFixed(1)} MB`;
   }
 
-  /** Takes the bar away, so that something else can be written. */
+  /** Erases the bar, so that other output can be written. */
   clear(): void {
     if (this.#output.isTTY && this.#drawnMs > -Infinity) this.#output.write('\r\x1b[K');
     this.#drawnMs = -Infinity;
   }
 
-  /** Says what was done. */
+  /** Erases the bar and prints `what` with the elapsed time. */
   finish(what: string): void {
     this.clear();
     const seconds = (performance.now() - this.#startedMs) / 1000;

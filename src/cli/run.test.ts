@@ -6,7 +6,7 @@ import type { Command } from 'commander';
 
 import { makeProgram, run } from './run.ts';
 
-/** `node --test --test-update-snapshots` writes the files anew. */
+/** `node --test --test-update-snapshots` regenerates the snapshot files. */
 const TESTDATA = path.join(import.meta.dirname, 'testdata');
 
 interface Ended {
@@ -41,7 +41,7 @@ async function runAndListen(args: readonly string[]): Promise<Ended> {
   }
 }
 
-/** All commands below one, each with its whole name. */
+/** Returns all subcommands recursively, each with its full name. */
 function partsOf(command: Command, prefix = ''): readonly (readonly [string, Command])[] {
   return command.commands.flatMap((part) => {
     const name = `${prefix}${part.name()}`;
@@ -52,13 +52,13 @@ function partsOf(command: Command, prefix = ''): readonly (readonly [string, Com
 const program = makeProgram(() => undefined);
 
 for (const [name, command] of [[program.name(), program] as const, ...partsOf(program)]) {
-  test(`the help of ${name} is this`, (t) => {
+  test(`the help of ${name} matches its snapshot`, (t) => {
     const file = path.join(TESTDATA, `help-${name}.txt`);
     t.assert.fileSnapshot(helpOf(command), file, { serializers: [String] });
   });
 }
 
-test('run() answers an unknown command with what was meant, and exit code 2', async () => {
+test('run() suggests a correction for an unknown command, and returns 2', async () => {
   const { code, stderr, stdout } = await runAndListen(['srve']);
   assert.equal(code, 2);
   assert.equal(stdout, '');
@@ -69,19 +69,19 @@ test('run() answers an unknown command with what was meant, and exit code 2', as
   );
 });
 
-test('run() answers an unknown flag with what was meant, and exit code 2', async () => {
+test('run() suggests a correction for an unknown flag, and returns 2', async () => {
   const { code, stderr } = await runAndListen(['serve', '--hearbeat', '1s']);
   assert.equal(code, 2);
   assert.match(stderr, /^quorlite: .*unknown option '--hearbeat' \(Did you mean --heartbeat\?\)/);
 });
 
-test('run() refuses arguments that nobody asked for, and exit code 2', async () => {
+test('run() rejects extra arguments, and returns 2', async () => {
   const { code, stderr } = await runAndListen(['serve', 'extra']);
   assert.equal(code, 2);
   assert.match(stderr, /too many arguments/);
 });
 
-test('run() says what is wrong with a value in one line, and exit code 1', async () => {
+test('run() reports an invalid value in one line, and returns 1', async () => {
   const { code, stderr } = await runAndListen(['serve', '--http', '4001']);
   assert.equal(code, 1);
   assert.equal(
@@ -90,7 +90,7 @@ test('run() says what is wrong with a value in one line, and exit code 1', async
   );
 });
 
-test('run() knows its version', async () => {
+test('run() prints the version', async () => {
   const { code, stdout } = await runAndListen(['--version']);
   assert.equal(code, 0);
   assert.match(stdout, /^\d+\.\d+\.\d+\n$/);

@@ -7,13 +7,13 @@ import { VERSION } from '../base/version.ts';
 import { addCommands } from './commands.ts';
 import { describeFailure } from './failure.ts';
 
-/** Exit code for a command line that cannot be understood, as shells and getopt have it. */
+/** The conventional exit code for an invalid command line. */
 const USAGE = 2;
 const HELP_WIDTH = 100;
 
 /**
- * Runs one command line and resolves with the exit code: 0, 1 for what went wrong, 2 for a command
- * line that makes no sense, or the command's own.
+ * Runs one command line. Resolves with the command's exit code, with 1 if the command throws, or
+ * with 2 for a usage error.
  */
 export async function run(args: readonly string[]): Promise<number> {
   let code = 0;
@@ -28,19 +28,19 @@ export async function run(args: readonly string[]): Promise<number> {
   }
 }
 
-/** rqlite's shell takes `-p=4001` for `-p 4001`. */
+/** Splits `-p=4001` into `-p 4001`, because rqlite's shell accepts both forms. */
 function apart(argument: string): readonly string[] {
   return /^-[A-Za-z]=/.test(argument) ? [argument.slice(0, 2), argument.slice(3)] : [argument];
 }
 
-/** The program with all its commands; `onExit` hears the exit code of the one that ran. */
+/** Builds the command-line program. `onExit` receives the exit code of the command that ran. */
 export function makeProgram(onExit: (code: number) => void): Command {
   const width = (stream: NodeJS.WriteStream): number =>
     stream.isTTY ? Math.min(stream.columns, HELP_WIDTH) : HELP_WIDTH;
   const program = new Command('quorlite')
-    .description('Keeps a SQLite database alive on several machines.')
+    .description('Replicates SQLite databases across several machines.')
     .version(VERSION, '--version', 'print the version')
-    .helpOption('--help', 'explain the command')
+    .helpOption('--help', 'show this help')
     .helpCommand(false)
     .enablePositionalOptions()
     .exitOverride()
@@ -55,15 +55,15 @@ export function makeProgram(onExit: (code: number) => void): Command {
   return program;
 }
 
-/** Writes one line for people; the stack too when QUORLITE_DEBUG asks for it. */
+/** Prints an error as one line, followed by the stack trace if QUORLITE_DEBUG is set. */
 export function reportFailure(error: unknown): void {
   const message = describeFailure(error);
   const known = error instanceof QuorliteError && message.startsWith('Cannot');
-  console.error(`quorlite: ${known ? message : `Cannot go on: ${message}`}`);
+  console.error(`quorlite: ${known ? message : `Cannot continue: ${message}`}`);
   if ((process.env['QUORLITE_DEBUG'] ?? '') !== '') console.error(error);
 }
 
-/** Commander's words in our form: one line, with where to read on. */
+/** Reformats a Commander error as one line that points to `--help`. */
 function usageError(text: string): string {
   const line = text
     .trim()

@@ -58,7 +58,7 @@ test('dev runs a cluster that survives a kill, and stops it cleanly', async (t) 
   const pids = await nodePids(base);
   const killed = pids[0] ?? 0;
   process.kill(killed, 'SIGKILL');
-  await program.prints(/n1 \| was killed by SIGKILL; the others go on/);
+  await program.prints(/n1 \| was killed by SIGKILL; the other nodes keep running/);
   const survivor = `http://127.0.0.1:${base + 2}`;
   const { code, stderr } = await runProgram(['shell', survivor, '--command', 'CREATE TABLE t (x)']);
   assert.equal(stderr, '');

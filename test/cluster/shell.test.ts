@@ -132,7 +132,7 @@ test('database makes, lists, renames, forks and drops databases', async () => {
   assert.equal((await command(['database', 'list'])).stdout, 'copy\nmain\nstore\n');
   const { code, stderr } = await command(['database', 'drop', 'copy']);
   assert.equal(code, 1);
-  assert.match(stderr, /^quorlite: Cannot drop copy: nobody has confirmed it; --yes/);
+  assert.match(stderr, /^quorlite: Cannot drop copy: not confirmed; use --yes/);
   assert.deepEqual(await command(['database', 'drop', 'copy', '--yes']), done);
   assert.deepEqual(await command(['database', 'drop', 'store', '--yes']), done);
   assert.equal((await command(['database', 'list'])).stdout, 'main\n');
@@ -153,7 +153,7 @@ test('load takes a backup or SQL, and --db names the database of a command', asy
   assert.equal((await shell(['--db', 'loaded', ...select])).stdout, 'x\n7\n');
   assert.match((await shell(select)).stderr, /no such table: loaded/);
   const { stdout } = await runProgram(['verify', '--db', 'loaded', cluster.urls[0] ?? '']);
-  assert.match(stdout, /All nodes hold the same\.\n$/);
+  assert.match(stdout, /All nodes hold the same data\.\n$/);
   await command(['database', 'drop', 'loaded', '--yes']);
 });
 
@@ -181,7 +181,7 @@ test('the shell goes from one database to another, and loads files into it', asy
 
 test('verify says that all nodes hold the same', async () => {
   const { code, stdout } = await runProgram(['verify', cluster.urls[0] ?? '']);
-  assert.match(stdout, /All nodes hold the same\.\n$/);
+  assert.match(stdout, /All nodes hold the same data\.\n$/);
   assert.equal(code, 0);
 });
 

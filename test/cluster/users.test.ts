@@ -387,7 +387,7 @@ test(
       await terminal.ended();
       return await terminal.screen();
     };
-    assert.match(await add('s3cret', 's3cred'), /: the two are different$/m);
+    assert.match(await add('s3cret', 's3cred'), /: the passwords do not match$/m);
     const screen = await add('s3cret', 's3cret');
     assert.doesNotMatch(screen, /s3cret/);
     assert.match(screen, /^Once more:\nroot logs in with a password\n/m);

@@ -260,7 +260,7 @@ isolatedTest({
     const [exit] = cluster.exits;
     assert.equal(exit?.id, 'n1');
     assert.equal(exit?.code, 70);
-    assert.match(exit?.lastLines.join('\n') ?? '', /Cannot go on: .*no space.*Free some.*start/);
+    assert.match(exit?.lastLines.join('\n') ?? '', /Cannot continue: .*no space.*Free some.*start/);
     for (const disk of disks) disk.resize(256);
     await cluster.restart(0);
     for (const url of cluster.urls) assert.equal(await countRows(url), rows);

@@ -4,7 +4,7 @@ import { interruptible } from '../interruptible.ts';
 import type { BackupOptions } from '../options.ts';
 import { save } from './save.ts';
 
-/** `quorlite backup`: resolves with 0 when all of it is written. */
+/** `quorlite backup`: resolves with exit code 0 when the backup is complete. */
 export async function backup(options: BackupOptions, file: string | null): Promise<number> {
   if (file === null && process.stdout.isTTY) {
     const text = 'Cannot write the database to a terminal: name a file, or - for standard output';

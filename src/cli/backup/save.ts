@@ -6,7 +6,7 @@ import type { Port } from '../../api/port.ts';
 import { saveBackup } from '../../api/save-backup.ts';
 import { Progress } from '../progress.ts';
 
-/** Saves the database to a file, or writes it to a stream, and shows how far it is. */
+/** Saves the database to a file, showing progress, or writes it to a stream. */
 export async function save(
   port: Port,
   options: BackupOptions,

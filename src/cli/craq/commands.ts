@@ -9,13 +9,13 @@ const COMMON = `
 const COMMANDS: readonly Omit<GoCommandSpec, 'about'>[] = [
   {
     name: 'coordinator',
-    summary: 'Keep the order of a chain, and pass writes to its head.',
+    summary: 'Manage the members of a chain, and forward writes to its head.',
     usage: '[flags]',
     notes: `Flags:
-  -a ADDRESS     where it listens (default: :1234)
-  -p ADDRESS     where other processes reach it (default: as -a)
+  -a ADDRESS     listen address (default: :1234)
+  -p ADDRESS     advertised address (default: as -a)
   -c ADDRESS     another coordinator, to run several for one chain
-  -f DIRECTORY   where it keeps its files (default: craq-coordinator-<port>)
+  -f DIRECTORY   data directory (default: craq-coordinator-<port>)
 `,
     run: async (all) => (await import('./processes.ts')).runCoordinator(all),
   },
@@ -24,10 +24,10 @@ const COMMANDS: readonly Omit<GoCommandSpec, 'about'>[] = [
     summary: 'Store objects as a member of a chain.',
     usage: '[flags]',
     notes: `Flags:
-  -a ADDRESS      where it listens (default: :1235)
-  -p ADDRESS      where other processes reach it (default: as -a)
+  -a ADDRESS      listen address (default: :1235)
+  -p ADDRESS      advertised address (default: as -a)
   -c ADDRESS      the coordinator (default: :1234)
-  -f DIRECTORY    where it keeps its files (default: craq.db)
+  -f DIRECTORY    data directory (default: craq.db)
   -store NAME     sqlite (default), lmdb, memory, or the path of a module
   -versions WHEN  load version numbers at "start" (default) or on "demand"
 `,

@@ -2,7 +2,7 @@ import { parseAddress } from '../../base/address.ts';
 import { QuorliteError } from '../../base/errors.ts';
 import { type GoArguments, parseArguments } from '../rqlited/arguments.ts';
 
-/** Parses a command line that may have the flags `known`. */
+/** Parses a command line, and rejects flags that are not in `known`. */
 export function parseFlags(given: readonly string[], known: readonly string[]): GoArguments {
   const parsed = parseArguments(given, (name) => name === 'eventual' || !known.includes(name));
   const other = [...parsed.flags.keys()].find((name) => !known.includes(name));
@@ -23,7 +23,7 @@ export function log(text: string): void {
   console.error(`${local.slice(0, 10).replaceAll('-', '/')} ${local.slice(11, 19)} ${text}`);
 }
 
-/** Ends the command because of an argument. */
+/** Throws a `configuration` error for an invalid argument. */
 export function refuse(what: string, reason: string): never {
   throw new QuorliteError('configuration', `Cannot use ${what}: ${reason}`);
 }

@@ -23,29 +23,29 @@ const COMMANDS: readonly CommandSpec<ClusterOptions>[] = [
   {
     ...COMMON,
     name: 'rename',
-    summary: 'Give a database another name.',
-    second: { name: '<to>', about: 'its new name' },
+    summary: 'Rename a database.',
+    second: { name: '<to>', about: 'the new name' },
     run: change((databases, name, to) => databases.rename(name, to)),
   },
   {
     ...COMMON,
     name: 'fork',
-    summary: 'Make another database with the content that one has now.',
-    second: { name: '<to>', about: 'the name of the new one' },
+    summary: 'Create a new database as a copy of an existing one.',
+    second: { name: '<to>', about: 'the name of the copy' },
     run: change((databases, name, to) => databases.fork(name, to)),
   },
 ];
 
-/** Adds `database`, with a command for each thing that can be done. */
+/** Adds `database` and its subcommands. */
 export function addDatabaseCommands(program: Command, onExit: (code: number) => void): void {
-  const summary = 'List, make, change and drop the databases of a cluster.';
+  const summary = 'List, create, change and drop the databases of a cluster.';
   const database = addGroup(program, 'database', summary);
   addCommand<ClusterOptions & ProtocolOptions>(
     database,
     {
       ...COMMON,
       name: 'create',
-      summary: 'Make an empty database.',
+      summary: 'Create an empty database.',
       options: { ...clusterOptions, ...protocolOptions },
       run: (options, ...names) =>
         change((databases, name) => databases.create(name, protocolSettings(options)))(
@@ -80,7 +80,7 @@ export function addDatabaseCommands(program: Command, onExit: (code: number) => 
   );
 }
 
-/** Commander has seen to it that there is an argument where one is needed. */
+/** Builds the `run` function of a command. Commander has already checked required arguments. */
 function change(
   use: (databases: Databases, name: string, to: string) => Promise<void>,
 ): CommandSpec<ClusterOptions>['run'] {

@@ -6,7 +6,7 @@ import type { ClusterOptions, DropOptions, SetOptions } from '../options.ts';
 import { durationText, sizeText } from '../options/value.ts';
 import { protocolSettings } from './protocol-options.ts';
 
-/** Does something with the databases of a cluster: resolves with 0 when it is done. */
+/** Connects to the cluster, calls `use` with its databases API, and resolves with exit code 0. */
 export async function withDatabases(
   destination: ClusterOptions,
   use: (databases: Databases) => Promise<void>,
@@ -23,7 +23,7 @@ export function list(options: ClusterOptions): Promise<number> {
   });
 }
 
-/** `quorlite database set`: changes what is given, and prints all settings. */
+/** `quorlite database set`: changes the given settings, then prints all settings. */
 export function set(given: SetOptions, name: string): Promise<number> {
   const change = {
     maxBytes: given.maxSize,
@@ -57,10 +57,10 @@ export function set(given: SetOptions, name: string): Promise<number> {
   });
 }
 
-/** `quorlite database drop`: asks first, unless it is told not to. */
+/** `quorlite database drop`: asks for confirmation unless `--yes` is given. */
 export async function drop({ yes, ...options }: DropOptions, name: string): Promise<number> {
   if (!yes && !(await confirm(`Drop ${name} with all of its data?`))) {
-    const text = `Cannot drop ${name}: nobody has confirmed it; --yes drops it without a question`;
+    const text = `Cannot drop ${name}: not confirmed; use --yes to skip the confirmation`;
     throw new QuorliteError('invalid-request', text);
   }
   return withDatabases(options, (databases) => databases.drop(name));

@@ -2,7 +2,7 @@ import type { ChainPolicy, Protocol } from '../../base/chain-policy.ts';
 import { optional, type OptionTable } from '../options/table.ts';
 import { count, oneOf, textList } from '../options/value.ts';
 
-/** How a database is replicated; null: not given. */
+/** Replication options of a database. An option that was not given is null. */
 export interface ProtocolOptions {
   readonly protocol: Protocol | null;
   readonly chainOrder: readonly string[] | null;
@@ -15,26 +15,30 @@ export interface ProtocolOptions {
 
 const number = count({ min: 0, max: 255 });
 
-/** For `database create` and `database set`. */
+/** Replication options shared by `database create` and `database set`. */
 export const protocolOptions: OptionTable<ProtocolOptions> = {
   protocol: optional(oneOf(['raft', 'chain']), {
-    about: 'how it is replicated; on a chain, every member answers strong reads by itself',
+    about: 'replication protocol; with chain, every member can serve strong reads',
   }),
   chainOrder: optional(textList('node'), {
-    about: 'exactly these nodes, from head to tail; empty: the cluster chooses',
+    about: 'chain members from head to tail; if empty, the cluster chooses them',
   }),
-  chainLength: optional(number, { about: 'nodes in the chain, or in each of its zones; 0: all' }),
+  chainLength: optional(number, {
+    about: 'number of nodes in the chain, or per zone; 0 means all',
+  }),
   chainZones: optional(textList('zone'), {
     about: 'zones from head to tail; eu:2 takes two nodes from eu',
   }),
   chainZoneCount: optional(number, { about: 'number of zones, if the cluster chooses them' }),
-  chainMinimum: optional(number, { about: 'members that a write needs; 0: two if possible' }),
+  chainMinimum: optional(number, {
+    about: 'minimum number of members to accept writes; 0 means two if possible',
+  }),
   chainRestartEpoch: optional(count({ min: 0, max: 2 ** 31 }), {
     about: 'restart a chain that lost all its members in this epoch; writes may be lost',
   }),
 };
 
-/** The settings that were given. */
+/** Converts the options that were given to database settings. */
 export function protocolSettings(given: ProtocolOptions): {
   readonly protocol?: Protocol;
   readonly chain?: Partial<ChainPolicy>;

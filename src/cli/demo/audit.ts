@@ -5,7 +5,7 @@ import { MONEY, MONEY_TOTAL, pageStatement, TOTAL } from './schema.ts';
 const PAGE_ROWS = 10_000;
 const TIMEOUT_MS = 20_000;
 
-/** What a cluster that has come to rest holds, compared with the ledger. */
+/** The result of comparing the final database content with the ledger. */
 export interface FinalCheck {
   readonly audit: Audit;
   /** Totals that do not add up. */

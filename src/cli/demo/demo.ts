@@ -20,7 +20,7 @@ const WRITERS = 4;
 const READERS = 2;
 const PROGRESS_MS = 5000;
 
-/** Everything a run notes as it goes. */
+/** Results collected during a run. */
 interface RunRecord {
   readonly ledger: Ledger;
   readonly outages: Outages;
@@ -29,13 +29,13 @@ interface RunRecord {
   problem: string | null;
 }
 
-/** When to end: `run` stops killing and writing, `all` stops the checks at the end as well. */
+/** Abort signals: `run` stops the kills and writes; `all` also stops the final checks. */
 interface Signals {
   readonly run: AbortSignal;
   readonly all: AbortSignal;
 }
 
-/** `quorlite demo`: resolves with the exit code, 1 when a promise was broken. */
+/** `quorlite demo`: resolves with the exit code, which is 1 if a check failed. */
 export async function demo(options: DemoOptions): Promise<number> {
   const seed = options.seed ?? randomInt(2 ** 32);
   const record: RunRecord = {
@@ -85,7 +85,7 @@ async function run(settings: Run): Promise<Summary> {
     if (protocol === 'chain') await wholeChain(cluster.nodes, signals.run);
     await setUp(cluster.urls, signals.run);
     await traffic(settings);
-    console.log('The killing is over: healing and comparing.');
+    console.log('Finished killing nodes. Waiting for recovery, then comparing their data.');
     await heal(cluster.nodes, signals.all);
     if (protocol === 'chain') await wholeChain(cluster.nodes, signals.all);
     if (signals.all.aborted) return withRecord({ ...summary, problem: 'interrupted' }, record);
@@ -98,10 +98,10 @@ async function run(settings: Run): Promise<Summary> {
   }
 }
 
-/** Writers, readers and the killer, until the time is over or somebody interrupts. */
+/** Runs writers and readers and kills nodes, until the time is up or the user interrupts. */
 async function traffic({ cluster, record, signals, seconds, seed, protocol }: Run): Promise<void> {
   const { ledger, outages, reads } = record;
-  // After the time is up, writes go on until the cluster is whole again.
+  // After the time is up, writes continue until the last killed node has recovered.
   const over = new AbortController();
   const signal = AbortSignal.any([signals.run, over.signal]);
   const writers = Array.from({ length: WRITERS }, async (_, writer) => {
@@ -148,7 +148,7 @@ async function showProgress(record: RunRecord, signal: AbortSignal): Promise<voi
   }
 }
 
-/** The same list, starting elsewhere, so that clients begin at different nodes. */
+/** Rotates the list, so that clients start at different nodes. */
 function rotate(urls: readonly string[], by: number): readonly string[] {
   const at = by % urls.length;
   return [...urls.slice(at), ...urls.slice(0, at)];
@@ -170,7 +170,7 @@ function catchSignals(): Signals & Disposable {
   const all = new AbortController();
   const onSignal = (): void => {
     if (run.signal.aborted) all.abort();
-    else console.log('\nStopping and checking; once more to skip the check.');
+    else console.log('\nStopping and checking; press Ctrl-C again to skip the check.');
     run.abort();
   };
   const names = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;

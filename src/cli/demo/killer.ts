@@ -6,38 +6,38 @@ import { pause } from '../wait.ts';
 import type { Outages, Role } from './outages.ts';
 import { drawMember, type Position, positionsOf } from './positions.ts';
 
-/** Kills of the leader among ten. */
+/** How many of ten kills target the leader, on average. */
 const LEADER_KILLS_OF_TEN = 7;
-/** From a cluster that is whole again to the next kill, at random below this. */
+/** Upper bound of the random pause between a recovery and the next kill. */
 const PAUSE_MS_MAX = 200;
 const POLL_MS = 20;
 const QUESTION_MS = 1000;
-/** Longer than any election or restart on a busy machine: then something is broken. */
+/** Recovery timeout. It is longer than any election or restart takes on a busy machine. */
 const RECOVERY_MS_MAX = 30_000;
 
 /** A node to kill. */
 interface Victim {
   readonly node: NodeProcess;
-  /** Empty for a follower of Raft, for which no write waits. */
+  /** The node's roles. Empty for a Raft follower, because killing one does not block writes. */
   readonly roles: readonly Role[];
 }
 
-/** What the killer needs. */
+/** Settings for `runKiller`. */
 export interface KillerSettings {
   readonly nodes: readonly NodeProcess[];
   readonly protocol: Protocol;
   readonly outages: Outages;
   readonly random: Random;
-  /** Begin no further kill; what was begun is finished, so that its recovery is seen. */
+  /** Prevents further kills. The current recovery is still awaited and measured. */
   readonly enough: AbortSignal;
-  /** Drop everything. */
+  /** Aborts immediately, without waiting for recovery. */
   readonly signal: AbortSignal;
   readonly onKill: (id: string, roles: readonly Role[]) => void;
 }
 
 /**
- * Kills a node with SIGKILL, waits until writes succeed again, starts it again, waits until it has
- * caught up, and goes on, until told to stop. One node is down at a time.
+ * Repeats until aborted: kill a node with SIGKILL, wait until writes succeed again, restart the
+ * node, and wait until it has caught up. Only one node is down at a time.
  *
  * @throws {Error} when the cluster does not recover
  */
@@ -60,7 +60,8 @@ export async function runKiller(settings: KillerSettings): Promise<void> {
 }
 
 /**
- * Waits until all nodes are members of the chain of `main`, and agree on it. Null: interrupted.
+ * Waits until all nodes are members of the chain of `main` and agree on its epoch. Returns the
+ * chain, or null if aborted.
  *
  * @throws {Error} when that takes too long
  */
@@ -82,9 +83,9 @@ export async function wholeChain(
 }
 
 /**
- * Resolves with the node that leads.
+ * Waits for a leader and returns its process.
  *
- * @throws {Error} when there is none for too long
+ * @throws {Error} if no leader is elected in time
  */
 export async function currentLeader(
   nodes: readonly NodeProcess[],
@@ -93,7 +94,7 @@ export async function currentLeader(
   const first = nodes[0];
   if (first === undefined) throw new Error('Cannot find a leader: there are no nodes');
   let found: NodeProcess = first;
-  await until('a leader is there', signal, async () => {
+  await until('a leader is elected', signal, async () => {
     for (const { url } of nodes) {
       const id = await leaderOf({ url, timeoutMs: QUESTION_MS });
       const leader = nodes.find((node) => node.spec.id === id && node.running);
@@ -133,7 +134,7 @@ async function inChain(
   return { node, roles: positionsOf(id, chain) };
 }
 
-/** Waits until a write succeeds again; at most as long as a recovery may take. */
+/** Waits until a write succeeds again, for at most `RECOVERY_MS_MAX`. */
 async function recovered({ outages, signal }: KillerSettings): Promise<void> {
   const over = new AbortController();
   const waiting = AbortSignal.any([signal, over.signal]);
@@ -151,7 +152,7 @@ async function healed(node: NodeProcess, signal: AbortSignal): Promise<void> {
   });
 }
 
-/** Asks until the answer is yes, or `signal` fires. */
+/** Polls until `holds` returns true or `signal` is aborted. Throws on timeout. */
 export async function until(
   what: string,
   signal: AbortSignal,
@@ -160,7 +161,7 @@ export async function until(
   const deadlineMs = performance.now() + RECOVERY_MS_MAX;
   while (!signal.aborted && !(await holds())) {
     if (performance.now() > deadlineMs) {
-      throw new Error(`Waited ${RECOVERY_MS_MAX / 1000} s in vain until ${what}`);
+      throw new Error(`Timed out after ${RECOVERY_MS_MAX / 1000} s waiting until ${what}`);
     }
     await pause(POLL_MS, signal);
   }

@@ -22,7 +22,7 @@ function once(writes: readonly WriteId[]): readonly (WriteId & { readonly copies
 
 const CLEAN = { lost: 0, duplicated: 0, unexpected: 0, unknown: 0, unknownFound: 0, refused: 0 };
 
-test('audit() is content when every acknowledged write is there once', () => {
+test('audit() passes when every acknowledged write appears once', () => {
   const { ledger, writes } = ledgerOf(['acknowledged', 'acknowledged']);
   assert.deepEqual(ledger.audit(once(writes)), { ...CLEAN, acknowledged: 2 });
 });
@@ -32,26 +32,26 @@ test('audit() counts acknowledged writes that are missing as lost', () => {
   assert.equal(ledger.audit(once(writes.slice(0, 1))).lost, 2);
 });
 
-test('audit() counts a write that is there twice as duplicated, whatever is known of it', () => {
+test('audit() counts a write that appears twice as duplicated, whatever its outcome', () => {
   const { ledger, writes } = ledgerOf(['acknowledged', 'unknown']);
   const audit = ledger.audit(writes.map((write) => ({ ...write, copies: 2 })));
   assert.equal(audit.duplicated, 2);
   assert.equal(audit.lost, 0);
 });
 
-test('audit() allows an unknown write to be there or not', () => {
+test('audit() allows an unknown write to be present or absent', () => {
   const { ledger, writes } = ledgerOf(['unknown', 'unknown']);
   const expected = { ...CLEAN, acknowledged: 0, unknown: 2, unknownFound: 1 };
   assert.deepEqual(ledger.audit(once(writes.slice(1))), expected);
 });
 
-test('audit() takes a write without an answer for unknown', () => {
+test('audit() treats an unsettled write as unknown', () => {
   const ledger = new Ledger(1);
   const write = ledger.begin(0);
   assert.equal(ledger.audit(once([write])).unknownFound, 1);
 });
 
-test('audit() counts refused writes that are there, and writes of nobody, as unexpected', () => {
+test('audit() counts stored writes that were refused or never sent as unexpected', () => {
   const { ledger, writes } = ledgerOf(['refused']);
   const strangers = [
     { writer: 0, sequence: 7, copies: 1 },
@@ -60,7 +60,7 @@ test('audit() counts refused writes that are there, and writes of nobody, as une
   assert.equal(ledger.audit([...once(writes), ...strangers]).unexpected, 3);
 });
 
-test('recentlyAcknowledged() gives the last ones of every writer', () => {
+test('recentlyAcknowledged() returns the latest writes of every writer', () => {
   const ledger = new Ledger(2);
   for (const outcome of ['acknowledged', 'unknown', 'acknowledged', 'acknowledged'] as const) {
     ledger.settle(ledger.begin(0), outcome);

@@ -1,35 +1,35 @@
 /**
- * What the writers know about their writes, and what that demands of the database:
- * an acknowledged write is there exactly once, a refused one is not there, one of unknown outcome
- * is there once or not at all, and nothing is there that nobody wrote.
+ * Records the outcome of each write, and checks the database against these records. An acknowledged
+ * write must appear exactly once, a refused write never, and a write with an unknown outcome at
+ * most once. No other writes may appear.
  */
 
-/** What a writer knows about one write. */
+/** The outcome of a write, as its writer saw it. */
 export type Outcome = 'acknowledged' | 'unknown' | 'refused';
 
-/** A write: the writer that made it and its number there, both counted from 0. */
+/** Identifies a write by its writer and that writer's sequence number, both counted from 0. */
 export interface WriteId {
   readonly writer: number;
   readonly sequence: number;
 }
 
-/** A write as found in the database, and how often. */
+/** A write found in the database, with the number of times it appears. */
 export interface FoundWrite extends WriteId {
   readonly copies: number;
 }
 
-/** The verdict on a database. */
+/** The result of comparing the database with the ledger. */
 export interface Audit {
   readonly acknowledged: number;
   readonly unknown: number;
-  /** Of the unknown ones, those that happened. */
+  /** Writes with an unknown outcome that were found in the database. */
   readonly unknownFound: number;
   readonly refused: number;
-  /** Acknowledged and not there. */
+  /** Acknowledged writes that are missing from the database. */
   readonly lost: number;
-  /** There more than once. */
+  /** Writes that appear more than once. */
   readonly duplicated: number;
-  /** There although refused, or never written. */
+  /** Writes that appear although they were refused or never sent. */
   readonly unexpected: number;
 }
 
@@ -43,20 +43,20 @@ export class Ledger {
     this.#outcomes = Array.from({ length: writers }, () => []);
   }
 
-  /** Names the next write of a writer. Until it is settled its outcome counts as unknown. */
+  /** Allocates the id of a writer's next write. Its outcome is unknown until `settle` is called. */
   begin(writer: number): WriteId {
     const outcomes = this.#of(writer);
     outcomes.push(null);
     return { writer, sequence: outcomes.length - 1 };
   }
 
-  /** Notes what became of a write. */
+  /** Records the outcome of a write. */
   settle(write: WriteId, outcome: Outcome): void {
     this.#of(write.writer)[write.sequence] = outcome;
     this.#counts[outcome]++;
   }
 
-  /** Writes with this outcome so far. */
+  /** Returns the number of writes with this outcome so far. */
   count(outcome: Outcome): number {
     return this.#counts[outcome];
   }
@@ -72,7 +72,7 @@ export class Ledger {
     });
   }
 
-  /** Compares with what is in the database; call it when no write is under way. */
+  /** Compares the ledger with the writes found in the database. No write may be in progress. */
   audit(found: Iterable<FoundWrite>): Audit {
     const copies = this.#outcomes.map((outcomes) => new Uint32Array(outcomes.length));
     let unexpected = 0;

@@ -22,7 +22,7 @@ test('Outages measures from a kill to the answer of a write sent after it', asyn
   await outages.recovered();
 });
 
-test('medianAndMax() takes the middle of what there is', () => {
+test('medianAndMax() returns the median and the maximum', () => {
   assert.equal(medianAndMax([]), null);
   assert.deepEqual(medianAndMax([9, 1, 5]), { medianMs: 5, maxMs: 9 });
   assert.deepEqual(medianAndMax([4]), { medianMs: 4, maxMs: 4 });

@@ -1,9 +1,9 @@
 import type { Position } from './positions.ts';
 
-/** What a node is whose death makes writes wait. */
+/** A role whose node blocks writes for a while when it is killed. */
 export type Role = 'leader' | Position;
 
-/** Times by the role of the killed node. A kill counts for each of its roles. */
+/** Failover times by role of the killed node. A node with several roles counts for each. */
 export type Failovers = Partial<Record<Role, readonly number[]>>;
 
 /** A write that was acknowledged: when it was sent and when the answer came, in milliseconds. */
@@ -21,13 +21,13 @@ export class Outages {
   readonly #failoversMs: Partial<Record<Role, number[]>> = {};
   readonly #waiting: (() => void)[] = [];
 
-  /** Notes an acknowledged write. */
+  /** Records an acknowledged write. */
   onAcknowledged(write: AcknowledgedWrite): void {
     const { sentMs, answeredMs } = write;
     if (this.#lastMs !== null)
       this.#longestMs = Math.max(this.#longestMs, answeredMs - this.#lastMs);
     this.#lastMs = answeredMs;
-    // An answer to what was sent before the kill may have been on its way already.
+    // A write sent before the kill does not prove recovery: its response may have been in flight.
     if (this.#killedMs === null || sentMs < this.#killedMs) return;
     for (const role of this.#roles)
       (this.#failoversMs[role] ??= []).push(answeredMs - this.#killedMs);
@@ -35,7 +35,7 @@ export class Outages {
     for (const resolve of this.#waiting.splice(0)) resolve();
   }
 
-  /** Notes a kill. That of a node without a role is ignored. */
+  /** Records that a node was killed. Ignored if the node has no role. */
   onKilled(atMs: number, roles: readonly Role[]): void {
     if (roles.length === 0) return;
     this.#roles = roles;
@@ -55,13 +55,13 @@ export class Outages {
     return this.#longestMs;
   }
 
-  /** From each kill to the answer of the first write sent after it. */
+  /** The time from each kill until a write sent after it was first acknowledged. */
   get failoversMs(): Failovers {
     return this.#failoversMs;
   }
 }
 
-/** The middle and the largest of some times; null when there are none. */
+/** Returns the median and the maximum, or null for an empty list. */
 export function medianAndMax(
   timesMs: readonly number[],
 ): { readonly medianMs: number; readonly maxMs: number } | null {

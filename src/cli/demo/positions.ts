@@ -2,7 +2,7 @@ import type { ChainView } from '../../base/chain-policy.ts';
 import type { NodeId } from '../../base/ids.ts';
 import { below, type Random } from '../../base/prng.ts';
 
-/** What a node can be in a chain. The coordinator is one of the other three as well. */
+/** The positions of a node in a chain. The coordinator also holds one of the other three. */
 export const POSITIONS = ['head', 'middle', 'tail', 'coordinator'] as const;
 
 /** One of `POSITIONS`. */
@@ -14,7 +14,10 @@ export function positionsOf(id: NodeId, { order, coordinator }: ChainView): read
   return id === coordinator ? [place, 'coordinator'] : [place];
 }
 
-/** Draws a member with a position that is `due`. Refills `due` when every position had its turn. */
+/**
+ * Picks a random member with a position in `due`, and removes its positions from the set. Refills
+ * the set when it is empty.
+ */
 export function drawMember(chain: ChainView, due: Set<Position>, random: Random): NodeId {
   if (due.size === 0) for (const position of POSITIONS) due.add(position);
   const ids = chain.order.filter((id) => positionsOf(id, chain).some((one) => due.has(one)));

@@ -4,20 +4,20 @@ import { pause } from '../wait.ts';
 import type { Ledger } from './ledger.ts';
 import { missingStatement, MONEY, MONEY_TOTAL, TOTAL } from './schema.ts';
 
-/** Acknowledged writes that one read looks for, by writer. */
+/** How many recently acknowledged writes per writer each read checks. */
 const LOOKED_FOR = 10;
 const TIMEOUT_MS = 2000;
-/** Between reads: nodes that start again need the processors more than the count needs reads. */
+/** Pause between reads, which leaves CPU time for restarting nodes. */
 const PAUSE_MS = 20;
 
-/** What readers found. */
+/** The results of all readers. */
 export interface Reads {
   done: number;
-  /** One line for every promise that was broken. */
+  /** One message per consistency violation. */
   readonly violations: string[];
 }
 
-/** What a reader needs. */
+/** Settings for `runReader`. */
 export interface ReaderSettings {
   readonly urls: readonly string[];
   readonly ledger: Ledger;
@@ -27,8 +27,8 @@ export interface ReaderSettings {
 }
 
 /**
- * Reads at level linearizable, from a node at random, until told to stop. Every read must see all
- * that was acknowledged, and all that any reader had seen, before it began.
+ * Sends linearizable reads to random nodes until aborted. Each read must see all writes that were
+ * acknowledged, or seen by this reader, before it began.
  */
 export async function runReader(settings: ReaderSettings): Promise<void> {
   const { urls, ledger, reads, random, signal } = settings;
@@ -47,7 +47,7 @@ export async function runReader(settings: ReaderSettings): Promise<void> {
       check(reads, money === MONEY_TOTAL, `${url} saw ${money} in all accounts`);
       check(reads, missing === 0, `${url} did not see ${missing} acknowledged writes`);
     } catch {
-      // Refusing is a node's right while it is down or has no leader; answering wrongly is not.
+      // A read may fail while the node is down or has no leader. Only wrong results are violations.
     }
     await pause(PAUSE_MS, signal);
   }

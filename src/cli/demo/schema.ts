@@ -1,10 +1,10 @@
 import type { WriteId } from './ledger.ts';
 
-/** Money that transfers move around and never make. */
+/** The sum of all account balances. Transfers must never change it. */
 export const MONEY_TOTAL = 10_000;
 const ACCOUNTS = 10;
 
-/** Makes the tables anew. Nothing is unique: a write that is applied twice must be seen twice. */
+/** Recreates the tables. `demo_write` has no unique key, so that duplicated writes are visible. */
 export const SETUP: readonly string[] = [
   'DROP TABLE IF EXISTS demo_write',
   'DROP TABLE IF EXISTS demo_total',
@@ -18,13 +18,13 @@ export const SETUP: readonly string[] = [
    INSERT INTO demo_account SELECT id, ${MONEY_TOTAL / ACCOUNTS} FROM ids`,
 ];
 
-/** How many rows hold a total, and how many writes it counts. */
+/** Query for the write counter. */
 export const TOTAL = 'SELECT writes FROM demo_total';
 
-/** All the money there is. */
+/** Query for the sum of all account balances. */
 export const MONEY = 'SELECT sum(balance) FROM demo_account';
 
-/** One write: its id, the counter, and a transfer. All of it happens or none. */
+/** Returns one transaction: insert the write's id, increment the counter, and transfer money. */
 export function writeStatements(write: WriteId): readonly string[] {
   const from = (write.sequence + write.writer) % ACCOUNTS;
   const to = (from + 1 + (write.sequence % (ACCOUNTS - 1))) % ACCOUNTS;
@@ -37,7 +37,7 @@ export function writeStatements(write: WriteId): readonly string[] {
   ];
 }
 
-/** How many of these writes are not there. */
+/** Returns a query that counts how many of these writes are missing. */
 export function missingStatement(writes: readonly WriteId[]): string {
   if (writes.length === 0) return 'SELECT 0';
   const wanted = writes.map(({ writer, sequence }) => `(${writer},${sequence})`).join(',');
@@ -48,7 +48,7 @@ export function missingStatement(writes: readonly WriteId[]): string {
   );
 }
 
-/** A page of what is there: the writes of one writer from a sequence on, and how often. */
+/** Returns a query for one page of a writer's writes, with the number of copies of each. */
 export function pageStatement(from: WriteId, limit: number): string {
   return (
     `SELECT sequence, count(*) FROM demo_write WHERE writer = ${from.writer} AND ` +

@@ -27,7 +27,7 @@ const sound: Summary = {
   ],
 };
 
-test('isSound() is false for every broken promise and for what could not be seen', () => {
+test('isSound() is false if any check failed or could not run', () => {
   assert.equal(isSound(sound), true);
   const broken: readonly Partial<Summary>[] = [
     { audit: { ...audit, lost: 1 } },
@@ -52,7 +52,7 @@ test('isSound() is false for every broken promise and for what could not be seen
   }
 });
 
-test('formatSummary() says it all in lines', () => {
+test('formatSummary() prints one line per result', () => {
   assert.equal(
     formatSummary(sound),
     `
@@ -75,7 +75,10 @@ Nothing acknowledged was lost, nothing happened twice, and all nodes are equal.
   );
 });
 
-test('formatSummary() says why a node could not tell what it holds', () => {
+test('formatSummary() shows why a node reported no hash', () => {
   const hashes = [{ id: 'n2', hash: null, error: 'n2 is not connected' }];
-  assert.match(formatSummary({ ...sound, hashes }), /content of n2 +not told: n2 is not connected/);
+  assert.match(
+    formatSummary({ ...sound, hashes }),
+    /content of n2 +unavailable: n2 is not connected/,
+  );
 });

@@ -1,21 +1,21 @@
 import type { Audit } from './ledger.ts';
 import { type Failovers, medianAndMax } from './outages.ts';
 
-/** One node's content at the end; null when it could not tell. */
+/** The hash of a node's final content. `hash` is null if the node did not report one. */
 export interface NodeHash {
   readonly id: string;
   readonly hash: string | null;
-  /** Why it could not tell. */
+  /** Why the hash is missing. */
   readonly error: string | null;
 }
 
-/** Everything the end of a run says. */
+/** The results of a run. */
 export interface Summary {
-  /** Null when the end could not be checked, and why then. */
+  /** Null if the final check could not run; `problem` then holds the reason. */
   readonly audit: Audit | null;
   readonly problem: string | null;
   readonly reads: number;
-  /** One line for every read that broke a promise, and every total that is wrong. */
+  /** One message per inconsistent read or wrong total. */
   readonly violations: readonly string[];
   readonly kills: number;
   readonly longestOutageMs: number;
@@ -25,7 +25,7 @@ export interface Summary {
 
 const VIOLATIONS_SHOWN = 5;
 
-/** Whether every promise was kept and this could be seen. */
+/** Whether all checks ran and passed. */
 export function isSound(summary: Summary): boolean {
   const { audit, hashes } = summary;
   if (audit === null || summary.problem !== null || summary.violations.length > 0) return false;
@@ -34,7 +34,7 @@ export function isSound(summary: Summary): boolean {
   return kept && first !== null && hashes.every(({ hash }) => hash === first);
 }
 
-/** The summary as lines for people. */
+/** Formats the summary as human-readable text. */
 export function formatSummary(summary: Summary): string {
   const lines = [
     ...auditLines(summary.audit),
@@ -45,7 +45,7 @@ export function formatSummary(summary: Summary): string {
       .map(([role, timesMs]) => line(`${role} killed`, failoverText(timesMs)))
       .toSorted(),
     ...summary.hashes.map(({ id, hash, error }) =>
-      line(`content of ${id}`, hash ?? `not told: ${error ?? 'no answer'}`),
+      line(`content of ${id}`, hash ?? `unavailable: ${error ?? 'no answer'}`),
     ),
     ...summary.violations.slice(0, VIOLATIONS_SHOWN).map((text) => line('wrong', text)),
     ...(summary.problem === null ? [] : [line('not finished', summary.problem)]),

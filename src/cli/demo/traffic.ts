@@ -6,7 +6,7 @@ import { SETUP } from './schema.ts';
 import type { NodeHash } from './summary.ts';
 import type { Write } from './writer.ts';
 
-/** Longer than any outage that is not a failure by itself. */
+/** Write timeout. It is longer than any acceptable outage. */
 const WRITE_MS = 10_000;
 const SETUP_MS = 20_000;
 const VERIFY_MS = 20_000;
@@ -16,7 +16,7 @@ export interface WriterConnection extends AsyncDisposable {
   readonly write: Write;
 }
 
-/** Every so many writes are a transaction with a request for each statement. */
+/** Every Nth write is an interactive transaction, with one request per statement. */
 const TRANSACTION_EVERY = 8;
 
 /** Connects a writer to a cluster; it begins at the first of the nodes. */
@@ -33,7 +33,7 @@ export function connectWriter(urls: readonly string[]): WriterConnection {
 }
 
 /**
- * Makes the tables, as often as it takes: every statement may happen more than once.
+ * Creates the tables. The batch is idempotent, so it is safe to retry.
  *
  * @throws {QuorliteError} when it cannot be done
  */
@@ -42,7 +42,7 @@ export async function setUp(urls: readonly string[], signal: AbortSignal): Promi
   await db.batch(SETUP, { signal });
 }
 
-/** The content of all nodes at one index. */
+/** Returns the content hash of each node at the same log index. */
 export async function compareNodes(urls: readonly string[]): Promise<readonly NodeHash[]> {
   await using port = portTo({ nodes: urls });
   const { nodes } = await port.administration.verify({ timeoutMs: VERIFY_MS });
@@ -61,7 +61,7 @@ async function outcomeOf(write: Promise<unknown>): Promise<Outcome> {
     return 'acknowledged';
   } catch (error) {
     if (!(error instanceof QuorliteError)) throw error;
-    // Every other code says that nothing was done, and the audit holds the cluster to it.
+    // All other error codes guarantee that the write had no effect. The audit verifies this.
     return error.code === 'unknown-outcome' ? 'unknown' : 'refused';
   }
 }

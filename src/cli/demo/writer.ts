@@ -3,15 +3,15 @@ import type { Ledger, Outcome } from './ledger.ts';
 import type { Outages } from './outages.ts';
 import { writeStatements } from './schema.ts';
 
-/** Between writes: nodes that start again need the processors more than the count needs writes. */
+/** Pause between writes, which leaves CPU time for restarting nodes. */
 const PAUSE_MS = 5;
 
-/** Makes one write of several statements; what it knows about it is the answer. */
+/** Runs the statements as one transaction and returns its outcome. */
 export type Write = (statements: readonly string[]) => Promise<Outcome>;
 
-/** What a writer needs. */
+/** Settings for `runWriter`. */
 export interface WriterSettings {
-  /** Its number, from 0. */
+  /** The writer's number, counted from 0. */
   readonly writer: number;
   readonly write: Write;
   readonly ledger: Ledger;
@@ -20,9 +20,8 @@ export interface WriterSettings {
 }
 
 /**
- * Writes one after the other until told to stop, each with an id of its own, and notes what it
- * knows. An unknown outcome is noted as unknown and never tried again: the audit at the end finds
- * out.
+ * Sends writes with unique ids, one at a time, until aborted, and records each outcome. A write
+ * with an unknown outcome is not retried; the final audit shows whether it was applied.
  */
 export async function runWriter(settings: WriterSettings): Promise<void> {
   const { writer, write, ledger, outages, signal } = settings;

@@ -17,7 +17,7 @@ import {
 } from '../processes.ts';
 import { pause } from '../wait.ts';
 
-/** A node gets its own 10 s to leave, and some more to say so. */
+/** Time before a stopping node is killed: its own 10 s shutdown limit plus a margin. */
 const STOP_MS = 12_000;
 const POLL_MS = 50;
 const QUESTION_MS = 1000;
@@ -56,7 +56,7 @@ async function requireFreePorts(ports: readonly number[]): Promise<void> {
     throw new QuorliteError(
       'address',
       `Cannot start the cluster: port ${port} of 127.0.0.1 ${reason}; ` +
-        'stop what listens there, or take others with --http-base',
+        'free the port, or choose other ports with --http-base',
     );
   }
 }
@@ -65,7 +65,7 @@ async function requireFreePorts(ports: readonly number[]): Promise<void> {
 function catchSignals(nodes: readonly NodeProcess[], stop: AbortController): Disposable {
   const onSignal = (): void => {
     if (stop.signal.aborted) for (const node of nodes) void node.kill();
-    else console.log('\nStopping; once more to stop at once.');
+    else console.log('\nStopping; press Ctrl-C again to kill the nodes.');
     stop.abort();
   };
   const names = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
@@ -78,11 +78,14 @@ function onExit(exit: NodeExit, nodes: readonly NodeProcess[], stop: AbortContro
   const node = nodes.find(({ spec }) => spec.id === exit.id);
   if (nodes.every(({ running }) => !running)) {
     say(exit.id, describeExit(exit));
-    console.error('quorlite: Cannot go on: no node is left');
+    console.error('quorlite: Cannot continue: no node is left');
     stop.abort();
   } else {
     const again = node === undefined ? '' : ['node', ...nodeCommand(node.spec)].join(' ');
-    say(exit.id, `${describeExit(exit)}; the others go on. To start it again:\n  ${again}`);
+    say(
+      exit.id,
+      `${describeExit(exit)}; the other nodes keep running. To start it again:\n  ${again}`,
+    );
   }
 }
 
@@ -103,7 +106,7 @@ async function announce(
   if (roles !== null) console.log(banner(nodes, roles));
 }
 
-/** Names the leader or the chain once the cluster serves; null when it was stopped before. */
+/** Waits until the cluster is ready and describes its leader or chain. Returns null if aborted. */
 async function rolesWhenReady(
   nodes: readonly NodeProcess[],
   signal: AbortSignal,
@@ -138,7 +141,7 @@ function banner(nodes: readonly NodeProcess[], roles: string): string {
     `  curl -G '${last}/db/query?level=linearizable' --data-urlencode 'q=SELECT * FROM city'`,
     `  npx quorlite shell ${first}`,
     '',
-    'Kill a node with kill -9 and go on. Ctrl-C stops all of them.',
+    'Kill a node with kill -9 to see the cluster keep working. Ctrl-C stops all of them.',
     '',
   ].join('\n');
 }
@@ -160,7 +163,7 @@ function history(kept: boolean): string {
   return kept ? '(as the last run left it)' : '(kept for the next run)';
 }
 
-/** A path as someone in this directory would write it. */
+/** Returns a relative path if `directory` is inside the working directory. */
 function friendly(directory: string): string {
   const relative = path.relative(process.cwd(), directory);
   return relative === '' || relative.startsWith('..') ? directory : `./${relative}`;

@@ -2,7 +2,7 @@ import { piecesOf } from '../../api/databases.ts';
 import type { HttpPort } from '../../client/http-port.ts';
 import { Progress } from '../progress.ts';
 
-/** Loads `file`, a SQLite database or a script, into a database, and shows how far it is. */
+/** Loads `file`, a SQLite database or a script, into a database, and shows progress. */
 export async function loadFile(port: HttpPort, file: string): Promise<void> {
   const progress = await Progress.of(file);
   try {

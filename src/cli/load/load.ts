@@ -3,7 +3,7 @@ import { connectTo } from '../connect.ts';
 import type { LoadOptions } from '../options.ts';
 import { loadFile } from './file.ts';
 
-/** `quorlite load`: resolves with 0 when all of it is loaded. */
+/** `quorlite load`: resolves with exit code 0 when the load is complete. */
 export async function load(options: LoadOptions, file: string | null): Promise<number> {
   const { db, create } = options;
   if (file === null && process.stdin.isTTY) {

@@ -14,7 +14,7 @@ import { type SidecarOptions, sidecarOptions } from '../sidecar/options.ts';
 import { cleanUpFile, pathOf, sidecarOf } from '../sidecar/sidecar.ts';
 import { ControlPane } from './pane.ts';
 
-/** Marmot's flags by the options that they are here. */
+/** Maps quorlite option names to Marmot's flag names. */
 const FLAG_NAMES: Readonly<Record<string, string>> = {
   cleanup: 'cleanup',
   db: 'db-path',
@@ -35,13 +35,13 @@ const TABLE = {
   verbose: option(flag(), { about: '', default: 'false' }),
 };
 
-/** `quorlite marmot`: a sidecar by the command line of Marmot 0.3. Resolves with the exit code. */
+/** `quorlite marmot`: runs a sidecar with the flags of Marmot 0.3. Resolves with the exit code. */
 export async function marmot(given: readonly string[]): Promise<number> {
   const options = optionsOf(given);
   if (options.cleanup) return await cleanUpFile(options);
   const logger = createLogger({ level: options.logLevel, format: options.logFormat });
   const all = settingsOf(options, logger);
-  // Marmot has no such port, and two nodes on one machine would both take the default.
+  // HTTP is off by default: Marmot has no such port, and two nodes on one machine would conflict.
   const settings = (process.env['QUORLITE_HTTP'] ?? '') === '' ? { ...all, http: null } : all;
   const names = Object.keys(FLAGS).map((name) => [name, variableName('QUORLITE_', name)] as const);
   checkSettings(settings, { ...FLAGS, ...Object.fromEntries(names) }, true);
@@ -58,7 +58,7 @@ export async function marmot(given: readonly string[]): Promise<number> {
   }
 }
 
-/** Marmot's flags as options of `sidecar`. @throws {QuorliteError} `configuration` */
+/** Converts Marmot's flags to `sidecar` options. @throws {QuorliteError} `configuration` */
 export function optionsOf(given: readonly string[]): SidecarOptions & { readonly pane: string } {
   const { flags, rest } = parseArguments(given, (name) => name === 'cleanup' || name === 'verbose');
   const known = Object.values(FLAG_NAMES);
@@ -79,7 +79,7 @@ export function optionsOf(given: readonly string[]): SidecarOptions & { readonly
   };
   for (const [name, flag] of Object.entries(FLAG_NAMES)) {
     const value = flags.get(flag) ?? '';
-    // Nodes tell each other their ids.
+    // Strip the `id@` prefixes: nodes exchange their ids when they connect.
     if (value !== '') texts[name] = name === 'join' ? value.replaceAll(/\d+@/g, '') : value;
   }
   const flagName = (name: string): string => `-${FLAG_NAMES[name]}`;
@@ -100,7 +100,7 @@ export function optionsOf(given: readonly string[]): SidecarOptions & { readonly
     // Nodes on one machine share the default of -raft-path.
     data: path.join(options.data, `node-${nodeId}`),
     peerAdvertise: self,
-    // A node whose list names members of a running cluster joins that cluster.
+    // If the list names members of a running cluster, the node joins it instead of bootstrapping.
     bootstrapExpect: join.length === 0 ? options.bootstrapExpect : new Set([...join, self]).size,
     logLevel: options.verbose ? 'debug' : options.logLevel,
   };

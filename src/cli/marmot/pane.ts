@@ -15,7 +15,7 @@ import { createShards, shardName, shardNames, STEP_MS } from '../../sidecar/clus
 import { SHARDS_MAX } from '../../sidecar/cluster/shards.ts';
 import { restore } from '../../sidecar/restore.ts';
 
-/** A dump is held in memory while it arrives. */
+/** Size limit of an uploaded dump, which is buffered in memory. */
 const DUMP_MIB_MAX = 512;
 
 type Databases = StartedNode['databases'];
@@ -25,7 +25,7 @@ interface Call {
   readonly request: IncomingMessage;
   /** The application's file. */
   readonly path: string;
-  /** From the URL. Marmot calls a shard a cluster, and counts from 1. */
+  /** The shard number from the URL. Marmot calls a shard a cluster, and counts from 1. */
   readonly cluster: number;
   readonly node: string;
 }
@@ -40,13 +40,13 @@ const ROUTES: readonly (readonly [RegExp, (call: Call) => Promise<unknown>])[] =
   [/^POST \/restore$/, upload],
 ];
 
-/** Marmot's control pane. Answers are JSON; a failure is its message with status 500, as there. */
+/** Marmot's HTTP control pane. As in Marmot, responses are JSON and errors have status 500. */
 export class ControlPane {
   readonly #options: { readonly key: string; readonly path: string };
   readonly #server = createServer((request, response) => void this.#answer(request, response));
   #databases: Databases | null = null;
 
-  /** `key` is the Authorization header that requests need; empty: all are refused. */
+  /** `key` is the required Authorization header. If it is empty, all requests are rejected. */
   constructor(options: { readonly key: string; readonly path: string }) {
     this.#options = options;
     this.#server.maxConnections = 64;
@@ -61,7 +61,7 @@ export class ControlPane {
     );
   }
 
-  /** Answers for `node` from now on. */
+  /** Starts serving requests with the databases of `node`. */
   serve(node: StartedNode): void {
     this.#databases = node.databases;
   }
@@ -84,7 +84,7 @@ export class ControlPane {
     const digest = (text: string): Buffer => hash('sha256', text, 'buffer');
     if (key === '' || !timingSafeEqual(digest(key), digest(request.headers.authorization ?? '')))
       return [401, 'The Authorization header must equal AUTH_KEY'];
-    // A browser that has logged in would send the key for any web page.
+    // Prevent cross-site request forgery: a logged-in browser would send the key for any page.
     if (/^(?:cross|same)-site$/.test(request.headers['sec-fetch-site'] ?? ''))
       return [403, 'Requests from other web pages are refused'];
     const databases = this.#databases;
@@ -115,7 +115,7 @@ async function move({ databases, cluster, node }: Call): Promise<true> {
   return true;
 }
 
-/** A node that joins is added to all shards by itself; this confirms it. */
+/** Only checks membership, because a joining node is added to all shards automatically. */
 async function add({ databases, cluster, node }: Call): Promise<true> {
   const members = await (await databases.find(shardName(cluster - 1))).nodes(0);
   if (members.some(({ id }) => id === node)) return true;
@@ -133,7 +133,7 @@ async function shuffle(call: Call): Promise<unknown> {
 
 async function spreadNow(databases: Databases): Promise<void> {
   await spreadLeaders(databases).catch(() => {
-    // A leader may be handing over already. If not, it tries by itself until it succeeds.
+    // A transfer may already be in progress. Otherwise the leader retries in the background.
   });
 }
 

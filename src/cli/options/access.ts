@@ -3,7 +3,7 @@ import { filePath, flag, secret, userName, type UserName } from './value.ts';
 
 const ACCESS = 'Access:';
 
-/** Who a command is to the nodes, and how it knows them; paths are absolute. */
+/** Credentials and TLS options for connecting to nodes. Paths are absolute. */
 export interface AccessOptions {
   readonly ca: string | null;
   readonly cert: string | null;
@@ -13,29 +13,31 @@ export interface AccessOptions {
   readonly user: UserName | null;
 }
 
-/** For every command that talks to nodes. */
+/** Options shared by all commands that connect to nodes. */
 export const accessOptions: OptionTable<AccessOptions> = {
   ca: optional(filePath('file'), {
     group: ACCESS,
-    about: 'PEM file of the authority that signed the certificates of the nodes',
+    about: 'PEM file with the CA certificate used to verify the nodes',
   }),
   cert: optional(filePath('file'), {
     group: ACCESS,
-    about: 'PEM file with a certificate to show to the nodes',
+    about: 'PEM file with the client certificate',
   }),
   key: optional(filePath('file'), {
     group: ACCESS,
-    about: 'PEM file with its key, when that is not in the same file',
+    about: 'PEM file with the private key, if it is not in the --cert file',
   }),
   insecure: option(flag(), {
     group: ACCESS,
-    about: 'accept any certificate of a node',
+    about: 'do not verify the certificates of the nodes',
     default: 'false',
   }),
-  token: optional(secret('token'), { group: ACCESS, about: 'sent as Authorization: Bearer' }),
+  token: optional(secret('token'), {
+    group: ACCESS,
+    about: 'access token, sent as Authorization: Bearer',
+  }),
   user: optional(userName(), {
     group: ACCESS,
-    about:
-      'a user of the nodes, whose password is asked for; or name:password, safer as a variable',
+    about: 'user to log in as; prompts if no password is given (safer: set it in the environment)',
   }),
 };

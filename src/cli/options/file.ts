@@ -5,17 +5,17 @@ import { parse, TomlError } from 'smol-toml';
 import { messageOf, QuorliteError } from '../../base/errors.ts';
 import { nearest } from './nearest.ts';
 
-/** A value of the file, as the text a flag would have had. */
+/** A value from the configuration file, converted to its command-line form. */
 export interface FileEntry {
   readonly key: string;
   readonly text: string;
-  /** `file:line`. */
+  /** The location of the entry, as `file:line`. */
   readonly place: string;
 }
 
 /** A TOML file with one option per key. */
 export interface ConfigFile {
-  /** Null when the file does not name `key`. */
+  /** Returns the entry for `key`, or null if the file does not set it. */
   get(key: string): FileEntry | null;
   /** @throws {QuorliteError} `configuration` when the file has a key that is not in `known` */
   refuseUnknownKeys(known: readonly string[]): void;
@@ -36,7 +36,7 @@ export function readConfigFile(path: string): ConfigFile {
   return parseConfigFile(path, text);
 }
 
-/** `readConfigFile` for a text that was read already. */
+/** Parses the text of a configuration file. `path` is used only in messages. */
 export function parseConfigFile(path: string, text: string): ConfigFile {
   const values = parseToml(path, text);
   const place = (key: string): string => placeOf(key, path, text);
@@ -72,10 +72,10 @@ function toText(value: unknown, source: string): string {
     return String(value);
   }
   if (Array.isArray(value)) return value.map((item) => toText(item, source)).join(',');
-  throw failure(`Cannot use ${source}: it must be a text, a number or a list of texts`, null);
+  throw failure(`Cannot use ${source}: it must be a string, a number or a list of strings`, null);
 }
 
-/** `path:line` of the line that gives `key`, or just the path when it is written unusually. */
+/** Returns `path:line` for the line that sets `key`, or only the path if the line is not found. */
 function placeOf(key: string, path: string, text: string): string {
   const escaped = key.replaceAll(/[^\w]/g, String.raw`\$&`);
   const assignment = new RegExp(String.raw`^\s*(\[\s*)?["']?${escaped}["']?\s*[=.\]]`);

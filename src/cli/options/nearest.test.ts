@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { nearest } from './nearest.ts';
 
-test('nearest() finds what was meant, and nothing when it is far from all', () => {
+test('nearest() returns the closest candidate, or null if none is close', () => {
   const names = ['http', 'heartbeat', 'election-timeout', 'join', '.tables'];
   assert.equal(nearest('hearbeat', names), 'heartbeat');
   assert.equal(nearest('heartbaet', names), 'heartbeat');

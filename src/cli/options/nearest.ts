@@ -1,4 +1,4 @@
-/** A misspelling is at most this many edits away from what was meant. */
+/** The largest edit distance that still counts as a misspelling. */
 const EDITS_MAX = 3;
 
 /** The candidate that `name` is most likely a misspelling of; null when none is close. */
@@ -12,7 +12,9 @@ export function nearest(name: string, candidates: readonly string[]): string | n
   return best;
 }
 
-/** Insertions, deletions, replacements and swaps of neighbours between two words. */
+/**
+ * Counts the insertions, deletions, substitutions and adjacent swaps that turn `from` into `to`.
+ */
 function editDistance(from: string, to: string): number {
   let before: number[] = [];
   let above = Array.from({ length: to.length + 1 }, (_, column) => column);

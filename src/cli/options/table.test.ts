@@ -57,11 +57,11 @@ test('resolveOptions() prefers the flag, then the variable, then the file', () =
   assert.equal(resolve({ file }).electionTimeout, 3);
 });
 
-test('resolveOptions() takes an empty variable for one that is not set', () => {
+test('resolveOptions() treats an empty variable as unset', () => {
   assert.equal(resolve({ env: { Q_ID: '' } }).id, null);
 });
 
-test('resolveOptions() takes lists of the file', () => {
+test('resolveOptions() accepts lists in the configuration file', () => {
   const file = parseConfigFile('q.toml', 'id = "n1"\njoin = ["a:1", "b:2"]');
   assert.deepEqual(resolve({ file }).join, ['a:1', 'b:2']);
 });
@@ -77,7 +77,7 @@ test('resolveOptions() names the source of a value it cannot use', () => {
   refuses({ flags: { id: '' } }, 'Cannot use --id : it is empty');
 });
 
-test('resolveOptions() refuses keys of the file that it does not know', () => {
+test('resolveOptions() rejects unknown keys in the configuration file', () => {
   refuses(
     { file: parseConfigFile('q.toml', 'id = "n1"\nelection-timout = "1s"') },
     'Cannot use election-timout in q.toml:2: did you mean election-timeout?',
@@ -92,10 +92,10 @@ test('resolveOptions() refuses keys of the file that it does not know', () => {
   );
 });
 
-test('resolveOptions() refuses values of the file that no flag could have', () => {
+test('resolveOptions() rejects unsupported value types in the configuration file', () => {
   refuses(
     { file: parseConfigFile('q.toml', 'id = {a = 1}') },
-    'Cannot use id in q.toml:1: it must be a text, a number or a list of texts',
+    'Cannot use id in q.toml:1: it must be a string, a number or a list of strings',
   );
 });
 
@@ -105,12 +105,12 @@ test('parseConfigFile() names the line that is not TOML', () => {
   });
 });
 
-test('kebabCase() and variableName() write a name as flags and variables do', () => {
+test('kebabCase() and variableName() convert option names to flag and variable names', () => {
   assert.equal(kebabCase('httpAdvertise'), 'http-advertise');
   assert.equal(variableName('QUORLITE_', 'httpAdvertise'), 'QUORLITE_HTTP_ADVERTISE');
 });
 
-test('resolveOptions() shows no secret', () => {
+test('resolveOptions() hides secrets in error messages', () => {
   const user = { user: optional(userName(), { about: '' }) };
   const given = { flags: { user: ':s3cret' }, env: {}, envPrefix: 'Q_', file: null };
   const message = 'Cannot use --user …: it must be name:password, or a name';

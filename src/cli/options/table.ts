@@ -1,7 +1,7 @@
 /**
- * Options, declared once. Flags, `QUORLITE_*` variables, keys of the TOML file, `--help` and the
- * types of the values all come from one table per command. What is given in several places is
- * taken from the flag, then the variable, then the file, then the default.
+ * Each command declares its options in one table. Flags, `QUORLITE_*` variables, TOML keys,
+ * `--help` and the value types are derived from it. The order of precedence is flag, environment
+ * variable, configuration file, default.
  */
 import { QuorliteError, messageOf } from '../../base/errors.ts';
 import type { ConfigFile } from './file.ts';
@@ -10,9 +10,9 @@ import { ValueError, type ValueType } from './value.ts';
 /** One option; its name is its key in the table, in camel case. */
 export interface OptionSpec<V> {
   readonly about: string;
-  /** A letter that stands for its name; empty: there is none. */
+  /** The one-letter alias; empty if there is none. */
   readonly short: string;
-  /** The heading it stands under in the help. */
+  /** The heading under which `--help` lists the option. */
   readonly group: string;
   readonly placeholder: string;
   readonly limit: string;
@@ -23,22 +23,22 @@ export interface OptionSpec<V> {
   readonly missing: () => V;
 }
 
-/** The options of one command, whose values are a `V`. */
+/** The option definitions of one command. `V` is the type of the parsed options. */
 export type OptionTable<V> = { readonly [Name in keyof V]: OptionSpec<V[Name]> };
 
-/** Where values come from. */
+/** The sources of option values. */
 export interface OptionSources {
-  /** As given on the command line, by name in camel case. */
+  /** Command-line values, keyed by camel-case option name. */
   readonly flags: Readonly<Record<string, string | undefined>>;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Variables are this and the name: `QUORLITE_` makes `QUORLITE_HTTP_ADVERTISE`. */
+  /** Prefix of the environment variables, such as `QUORLITE_` in `QUORLITE_HTTP_ADVERTISE`. */
   readonly envPrefix: string;
   readonly file: ConfigFile | null;
-  /** What errors call a flag; missing: `--` and its name. */
+  /** Formats a flag name for error messages. The default is `--kebab-case`. */
   readonly flagName?: (name: string) => string;
 }
 
-/** Prose about an option. */
+/** How an option appears in `--help`. */
 export interface OptionText {
   readonly about: string;
   readonly group?: string;
@@ -63,7 +63,7 @@ export function option<V>(
   };
 }
 
-/** The same option with another default. */
+/** Returns a copy of `spec` with a different default. */
 export function withDefault<V>(spec: OptionSpec<V>, defaultText: string): OptionSpec<V> {
   return { ...spec, defaultText, missing: () => spec.parse(defaultText) };
 }
@@ -84,7 +84,7 @@ export function optional<V>(type: ValueType<V>, settings: OptionText): OptionSpe
 }
 
 /**
- * The value of every option of `table`.
+ * Resolves and parses the value of every option in `table`.
  *
  * @throws {QuorliteError} `configuration`, naming the flag, the variable or the line of the file
  */
@@ -102,12 +102,12 @@ export function optionEntries<V>(
   return Object.entries<OptionSpec<unknown>>(table);
 }
 
-/** `httpAdvertise` as a flag and a key of the file: `http-advertise`. */
+/** Converts an option name to its flag and TOML form: `httpAdvertise` to `http-advertise`. */
 export function kebabCase(name: string): string {
   return name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 }
 
-/** `httpAdvertise` as a variable: `QUORLITE_HTTP_ADVERTISE`. */
+/** Returns the environment variable of an option, such as `QUORLITE_HTTP_ADVERTISE`. */
 export function variableName(prefix: string, name: string): string {
   return prefix + kebabCase(name).replaceAll('-', '_').toUpperCase();
 }
@@ -119,7 +119,7 @@ function resolve(name: string, spec: OptionSpec<unknown>, sources: OptionSources
   if (flag !== undefined) return parse(spec, flag, `${flagName(name)} ${shown(flag)}`);
   const variable = variableName(sources.envPrefix, name);
   const fromEnv = sources.env[variable];
-  // An empty variable is how compose files and unit files say "not set".
+  // Treat an empty variable as unset, as is usual in Compose files and systemd units.
   if (fromEnv !== undefined && fromEnv !== '') {
     return parse(spec, fromEnv, `${variable}=${shown(fromEnv)}`);
   }

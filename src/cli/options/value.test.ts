@@ -23,7 +23,7 @@ function refuses(type: ValueType<unknown>, texts: readonly string[], message: Re
   }
 }
 
-test('duration() reads units and refuses what is out of range or has none', () => {
+test('duration() parses units, and rejects values that are out of range or have no unit', () => {
   const type = duration({ min: '20ms', max: '10m' });
   assert.deepEqual(
     ['300ms', '1s', '1.5s', '2m'].map((text) => type.parse(text)),
@@ -56,12 +56,12 @@ test('nodeId() takes names that are safe in paths and messages', () => {
   refuses(nodeId(), ['', '-n1', '.', '../x', 'n 1', 'ñ', 'x'.repeat(64)], /up to 63 letters/);
 });
 
-test('oneOf() names the words', () => {
+test('oneOf() lists the valid values in its error', () => {
   assert.equal(oneOf(['table', 'csv']).parse('csv'), 'csv');
   refuses(oneOf(['table', 'csv']), ['CSV', 'xml'], /one of table, csv/);
 });
 
-test('filePath() gives absolute paths', () => {
+test('filePath() returns absolute paths', () => {
   assert.equal(filePath('file').parse('data'), path.resolve('data'));
 });
 
@@ -78,7 +78,7 @@ test('address() takes names, IPv4 and bracketed IPv6 with a port', () => {
   refuses(address(), ['http://localhost:4001'], /without a scheme/);
 });
 
-test('reachableAddress() refuses what nobody can connect to', () => {
+test('reachableAddress() rejects addresses that cannot be connected to', () => {
   assert.equal(reachableAddress().parse('db1:4001'), 'db1:4001');
   refuses(reachableAddress(), ['0.0.0.0:4001', '[::]:4001'], /can connect to/);
   refuses(reachableAddress(), ['db1:0'], /from 1 to 65535/);

@@ -4,19 +4,19 @@ import path from 'node:path';
 import { isWildcard } from '../../base/address.ts';
 import type { Address } from '../../base/ids.ts';
 
-/** How the text of an option becomes a value. */
+/** Describes and parses one type of option value. */
 export interface ValueType<T> {
-  /** What stands in `--flag <placeholder>`. */
+  /** The placeholder shown in the help, as in `--flag <placeholder>`. */
   readonly placeholder: string;
   /** The range, for the help text; empty when there is none. */
   readonly limit: string;
-  /** No message has such a text in it. Missing: it is no secret. */
+  /** If set, the value is never shown in error messages. */
   readonly isSecret?: true;
   /** @throws {ValueError} saying what was expected */
   parse(text: string): T;
 }
 
-/** A text that is not a value of its type; the message continues `Cannot use --flag text: `. */
+/** An invalid option value. Its message is printed after `Cannot use --flag value: `. */
 export class ValueError extends Error {
   override readonly name = 'ValueError';
 }
@@ -44,15 +44,15 @@ export function text(placeholder: string): ValueType<string> {
   return { placeholder, limit: '', parse: (value) => value };
 }
 
-/** Any text that nobody else may know. */
+/** A secret string, which is hidden in error messages. */
 export function secret(placeholder: string): ValueType<string> {
   return { ...text(placeholder), isSecret: true };
 }
 
-/** Who a user is. */
+/** A user name with an optional password. */
 export interface UserName {
   readonly user: string;
-  /** Null: it has to be asked for. */
+  /** Null if the command must prompt for the password. */
   readonly password: string | null;
 }
 
@@ -68,12 +68,12 @@ export function userName(): ValueType<UserName> {
   };
 }
 
-/** A file or directory; becomes absolute. */
+/** A file or directory path, resolved to an absolute path. */
 export function filePath(placeholder: string): ValueType<string> {
   return { placeholder, limit: '', parse: (value) => path.resolve(value) };
 }
 
-/** On when the flag is given; a variable or a line of the file says true or false. */
+/** A boolean flag. In the environment or the configuration file, it is `true` or `false`. */
 export function flag(): ValueType<boolean> {
   return {
     placeholder: '',
@@ -85,7 +85,7 @@ export function flag(): ValueType<boolean> {
   };
 }
 
-/** One of some words. */
+/** A value that must be one of `words`. */
 export function oneOf<T extends string>(words: readonly T[]): ValueType<T> {
   return {
     placeholder: words.join('|'),
@@ -112,27 +112,27 @@ export function count(range: { readonly min: number; readonly max: number }): Va
   };
 }
 
-/** A duration such as `300ms` or `1.5s`; becomes milliseconds. Limits are texts too. */
+/** A duration such as `300ms` or `1.5s`, parsed to milliseconds. `range` uses the same notation. */
 export function duration(range: { readonly min: string; readonly max: string }): ValueType<number> {
   return measure({ ...range, placeholder: 'duration', example: '300ms or 1s', read: toMs });
 }
 
-/** A size such as `64MiB` or `1000000`; becomes bytes. Limits are texts too. */
+/** A size such as `64MiB` or `1000000`, parsed to bytes. `range` uses the same notation. */
 export function size(range: { readonly min: string; readonly max: string }): ValueType<number> {
   return measure({ ...range, placeholder: 'size', example: '64MiB', read: toBytes });
 }
 
-/** Milliseconds as `duration` reads them. */
+/** Formats milliseconds in the notation that `duration` parses. */
 export function durationText(ms: number): string {
   return textOf(ms, DURATION_UNITS);
 }
 
-/** Bytes as `size` reads them. */
+/** Formats bytes in the notation that `size` parses. */
 export function sizeText(bytes: number): string {
   return textOf(bytes, SIZE_UNITS);
 }
 
-/** With the largest unit that leaves no fraction. */
+/** Formats `value` with the largest unit that divides it evenly. */
 function textOf(value: number, units: Readonly<Record<string, number>>): string {
   if (value === 0) return '0';
   const [unit, factor] = Object.entries(units).findLast(([, size]) => value % size === 0) ?? [
@@ -183,12 +183,12 @@ export function nameList(): ValueType<readonly string[]> {
     parse(value) {
       const names = splitList(value);
       if (names.every((name) => name === '*' || HOST_NAME.test(name))) return names;
-      throw new ValueError('a name is like db.example.com, without a port');
+      throw new ValueError('it must be a host name such as db.example.com, without a port');
     },
   };
 }
 
-/** Texts with commas between them. */
+/** A comma-separated list of strings. */
 export function textList(placeholder: string): ValueType<readonly string[]> {
   return { placeholder: `${placeholder},…`, limit: '', parse: splitList };
 }

@@ -5,7 +5,7 @@ import { createLogger } from '../logger.ts';
 import type { RecoverOptions } from '../options.ts';
 import { describe, toJson } from './report.ts';
 
-/** `quorlite recover`: says what a node has, and makes a cluster of it when that is confirmed. */
+/** `quorlite recover`: reports a node's logs and, if confirmed, makes it a single-node cluster. */
 export async function recover(options: RecoverOptions): Promise<number> {
   const { data, json, yes, dryRun } = options;
   const logger = createLogger({ level: 'warn', format: 'auto' });
@@ -22,11 +22,11 @@ export async function recover(options: RecoverOptions): Promise<number> {
   }
 }
 
-const NOTHING_DONE = 'Nothing was changed. With --yes the new cluster is made.\n';
+const NOTHING_DONE = 'Nothing was changed. Use --yes to create the new cluster.\n';
 
 function done(id: string, cluster: ClusterId): string {
   return (
-    `Node ${id} is cluster ${cluster} now. Start it as before; the other nodes join with empty ` +
+    `Node ${id} now forms cluster ${cluster}. Start it as before; other nodes join with empty ` +
     'data directories.\n'
   );
 }

@@ -22,13 +22,13 @@ test('describe() lists each database with its last entry and what is wrong with 
   assert.match(text, /^Node n1 of cluster c0 \(n1, n2, n3\) has:\n\n/);
   assert.match(text, /^\(list of databases\) +2 +7$/m);
   assert.match(text, /^main +12 +1234$/m);
-  assert.match(text, /^new +0 +0 {2}this node has nothing of it: it will be empty$/m);
+  assert.match(text, /^new +0 +0 {2}this node has no copy: the database will be empty$/m);
   assert.match(text, /^shop +3 +9 {2}entries may be missing: a hole$/m);
   assert.match(text, /^\(number 4\) +3 +5 {2}CANNOT BE USED: no copy$/m);
   assert.match(text, /^It refuses the others \(n2, n3\)/m);
 });
 
-test('toJson() has the same, and the id of the new cluster', () => {
+test('toJson() includes the databases and the id of the new cluster', () => {
   const { databases, recovered } = JSON.parse(toJson(FOUND, 'c1')) as {
     readonly databases: readonly unknown[];
     readonly recovered: string;

@@ -1,10 +1,10 @@
 import type { ClusterId } from '../../base/ids.ts';
 import type { KeptDatabase, Survivor } from '../../catalog/survivor.ts';
 
-/** What a report is about. */
+/** The state found in the data directory of the surviving node. */
 export type Found = Pick<Survivor, 'id' | 'cluster' | 'members' | 'databases'>;
 
-/** What a node has, what is lost, and how to decide, in words. */
+/** Formats the report: the node's logs, what recovery may lose, and which node to recover. */
 export function describe({ id, cluster, members, databases }: Found): string {
   const rows = databases.map((database) => {
     const { index, term } = database.last;
@@ -32,7 +32,7 @@ It refuses the others (${others || 'none'}), which can only join with empty data
 `;
 }
 
-/** The same for programs. `recovered` is the id of the new cluster; null: nothing was changed. */
+/** Formats the report as JSON. `recovered` is the new cluster id, or null if nothing changed. */
 export function toJson(found: Found, recovered: ClusterId | null): string {
   const { id, cluster, members } = found;
   const databases = found.databases.map((database) => {
@@ -49,5 +49,5 @@ function nameOf({ group, name }: KeptDatabase): string {
 function remarkOn({ last, damage, isUnusable }: KeptDatabase): string {
   if (isUnusable) return `CANNOT BE USED: ${damage}`;
   if (damage !== null) return `entries may be missing: ${damage}`;
-  return last.index === 0 ? 'this node has nothing of it: it will be empty' : '';
+  return last.index === 0 ? 'this node has no copy: the database will be empty' : '';
 }

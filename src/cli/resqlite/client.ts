@@ -11,7 +11,7 @@ const PROGRESS_EVERY = 1000;
 /** The flags of ReSqlite's client. */
 export interface ClientOptions {
   readonly server: readonly Address[];
-  /** A file; empty: none. */
+  /** The SQL file to execute; empty if there is none. */
   readonly batch: string;
   readonly interactive: boolean;
 }
@@ -53,7 +53,7 @@ async function runPrompt(client: ResqliteClient): Promise<void> {
   lines.once('close', () => (isClosed = true));
   const prompt = (): void => {
     lines.setPrompt(session.isContinued ? '     ...> ' : 'resqlite> ');
-    // Lines of a pipe are still executed after its end.
+    // Buffered lines from a pipe are still executed after readline has closed.
     if (isClosed) process.stdout.write(lines.getPrompt());
     else lines.prompt();
   };

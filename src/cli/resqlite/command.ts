@@ -4,7 +4,7 @@ import { addGoCommand } from '../command.ts';
 
 const NOTES = `A node:
   -nodes=self,peer,…   host:port of this node, then of the others
-  -data=DIRECTORY      where it keeps its files (default: resqlite-<port>)
+  -data=DIRECTORY      data directory (default: resqlite-<port>)
   -functions=FILE      a JavaScript module with deterministic SQL functions
 
 The client, without -nodes:
@@ -15,7 +15,7 @@ The client, without -nodes:
 There are no users and no encryption. See docs/resqlite.md.
 `;
 
-/** Adds `resqlite`, whose flags are Go's. */
+/** Adds `resqlite`, which takes Go-style flags. */
 export function addResqliteCommand(program: Command, onExit: (code: number) => void): void {
   addGoCommand(
     program,

@@ -44,7 +44,7 @@ async function runNode(flags: Flags, signal: AbortSignal): Promise<number> {
   const { startServer } = await import('../../resqlite/server.ts');
   const server = await startServer({
     address,
-    // A node whose list names members of a running cluster joins that cluster.
+    // If the list names members of a running cluster, the node joins it instead of bootstrapping.
     founders: nodes,
     directory: flags.get('data') ?? `resqlite-${parseAddress(address)?.port}`,
     functions: flags.get('functions') ?? null,

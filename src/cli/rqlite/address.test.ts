@@ -5,7 +5,7 @@ import { addressOf } from './address.ts';
 
 const NOTHING = { scheme: null, host: null, port: null };
 
-test('addressOf() takes flags, and RQLITE_HOST only without any', () => {
+test('addressOf() uses RQLITE_HOST only if no address flag is given', () => {
   const variable = 'https://db1:4005';
   assert.deepEqual(addressOf(NOTHING, undefined), { scheme: 'http', host: '127.0.0.1:4001' });
   assert.deepEqual(addressOf(NOTHING, variable), { scheme: 'https', host: 'db1:4005' });
@@ -16,7 +16,7 @@ test('addressOf() takes flags, and RQLITE_HOST only without any', () => {
   assert.equal(addressOf({ ...NOTHING, host: '::1' }, '').host, '[::1]:4001');
 });
 
-test('addressOf() reads parts of a URL, and refuses others without showing them', () => {
+test('addressOf() accepts partial URLs, and rejects invalid ones without printing them', () => {
   const hosts = ['db1', 'http://[::1]', '//db1:5', 'db1:5'].map((variable) => {
     return addressOf(NOTHING, variable).host;
   });

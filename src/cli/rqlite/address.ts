@@ -1,15 +1,16 @@
 import { QuorliteError } from '../../base/errors.ts';
 import type { RqliteOptions } from './options.ts';
 
-/** Where the first node is. */
+/** The address of the first node to connect to. */
 export interface NodeAddress {
   readonly scheme: string;
-  /** With its port. */
+  /** The host and port, as `host:port`. */
   readonly host: string;
 }
 
 /**
- * The node that the flags name, or else the variable `RQLITE_HOST`, which is a URL or less.
+ * Returns the node address from the flags or, if none is given, from `RQLITE_HOST`. The scheme and
+ * the port are optional in that variable.
  *
  * @throws {QuorliteError} `configuration` when the variable cannot be used
  */

@@ -3,16 +3,16 @@ import type { Command } from 'commander';
 import { addCommand } from '../command.ts';
 import { rqliteOptions } from './options.ts';
 
-/** Adds `rqlite`, for those who come from there. */
+/** Adds `rqlite`, the rqlite-compatible shell. */
 export function addRqliteCommand(program: Command, onExit: (code: number) => void): void {
   addCommand(
     program,
     {
       name: 'rqlite',
-      summary: 'The shell with the flags and words of the one that rqlite has.',
+      summary: 'Run a shell with the flags and output of the rqlite shell.',
       notes:
-        'For scripts and habits: every line is a statement, with or without a semicolon. Errors\n' +
-        'of statements go to standard output. The variable RQLITE_HOST names a node, too.\n',
+        'Each line is one statement, with or without a semicolon. SQL errors go to standard\n' +
+        'output. The environment variable RQLITE_HOST can also specify the node.\n',
       argument: null,
       options: rqliteOptions,
       envPrefix: 'QUORLITE_RQLITE_',

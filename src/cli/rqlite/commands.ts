@@ -15,7 +15,7 @@ import { outline } from '../shell/outline.ts';
 import { formatRows } from '../shell/rows.ts';
 import { runLines } from './lines.ts';
 
-/** Commands that print something else in rqlite's shell, or take other arguments. */
+/** Commands whose output or arguments differ in rqlite's shell. */
 const OWN: Readonly<Record<string, Omit<DotCommand, 'name'>>> = {
   '.tables': {
     usage: '',
@@ -24,17 +24,17 @@ const OWN: Readonly<Record<string, Omit<DotCommand, 'name'>>> = {
   },
   '.indexes': {
     usage: '',
-    about: 'Show the statements that made indexes',
+    about: 'Show the CREATE statements of all indexes',
     run: show(`SELECT sql FROM sqlite_schema WHERE type = 'index' AND ${VISIBLE}`),
   },
   '.schema': {
     usage: '',
-    about: 'Show the statements that made everything',
+    about: 'Show all CREATE statements',
     run: show(`SELECT sql FROM sqlite_schema WHERE sql IS NOT NULL AND ${VISIBLE} ORDER BY rowid`),
   },
   '.nodes': {
     usage: '[all]',
-    about: 'Show the nodes that vote, or all',
+    about: 'Show the voting nodes, or all nodes',
     run: async ({ session, client }, [which]) => {
       const target = which === undefined ? '/nodes' : '/nodes?nonvoters';
       session.write(outline(await client.port.administration.get(target)));
@@ -48,7 +48,7 @@ const OWN: Readonly<Record<string, Omit<DotCommand, 'name'>>> = {
       return runLines(shell, createReadStream(file, { encoding: 'utf8' }));
     },
   },
-  '.leader': { usage: '', about: 'Show the node that takes writes', run: showLeader },
+  '.leader': { usage: '', about: 'Show the leader', run: showLeader },
   '.dump': {
     usage: 'FILE [TABLE,TABLE…]',
     about: 'Save the database, or some tables, as SQL',
@@ -64,7 +64,7 @@ const OWN: Readonly<Record<string, Omit<DotCommand, 'name'>>> = {
     about: 'Show or set how rows are printed',
     words: ROW_MODES,
     run: ({ session }, [word]) => {
-      // What rqlite calls columns has lines around it.
+      // rqlite's `column` mode draws borders, like our `table` mode.
       const named = (mode: RowMode): string => (mode === 'table' ? 'column' : mode);
       if (word === undefined) session.write(`${named(session.format.mode)}\n`);
       else {
@@ -75,7 +75,7 @@ const OWN: Readonly<Record<string, Omit<DotCommand, 'name'>>> = {
   },
 };
 
-/** The commands of the shell, in the manner of rqlite's. */
+/** The shell's dot commands, with the rqlite-compatible overrides applied. */
 export const RQLITE_COMMANDS: readonly DotCommand[] = COMMANDS.map((command) => ({
   ...command,
   ...OWN[command.name],

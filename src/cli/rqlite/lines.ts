@@ -6,7 +6,7 @@ import { linesOf } from '../shell/lines.ts';
 import { ScriptError } from '../shell/plan.ts';
 import { TypedLines } from '../shell/typed-lines.ts';
 
-/** Runs each line as a statement or a command; an error ends only its line. */
+/** Runs each line as a statement or a command. After an error, continues with the next line. */
 export async function runLines(shell: Shell, source: AsyncIterable<string>): Promise<void> {
   const { session } = shell;
   const lines = new TypedLines(shell, true);
@@ -22,7 +22,7 @@ export async function runLines(shell: Shell, source: AsyncIterable<string>): Pro
   }
 }
 
-/** An error in rqlite's words, for the standard output. */
+/** Formats an error as rqlite's shell prints it. */
 export function errorLine(error: unknown): string {
   const word = error instanceof ScriptError ? 'Error:' : styleText('red', 'ERR!');
   return `${word} ${messageOf(error)}\n`;

@@ -27,43 +27,43 @@ export interface RqliteOptions {
   readonly httpTimeout: number;
 }
 
-/** The table of `rqlite`. */
+/** Option definitions for `rqlite`. */
 export const rqliteOptions: OptionTable<RqliteOptions> = {
   alternatives: option(textList('host:port'), {
     short: 'a',
-    about: 'other nodes, for when the first one does not answer',
+    about: 'fallback nodes to use if the first one does not respond',
     default: '',
   }),
-  scheme: optional(oneOf(['http', 'https']), { short: 's', about: 'without it http' }),
-  host: optional(text('name'), { short: 'H', about: 'a node; without it 127.0.0.1' }),
+  scheme: optional(oneOf(['http', 'https']), { short: 's', about: 'URL scheme (default: http)' }),
+  host: optional(text('name'), { short: 'H', about: 'host of the node (default: 127.0.0.1)' }),
   port: optional(count({ min: 1, max: 65_535 }), {
     short: 'p',
-    about: 'its port; without it 4001',
+    about: 'port of the node (default: 4001)',
   }),
   prefix: option(text('path'), {
     short: 'P',
-    about: 'what the paths of a node begin with',
+    about: 'URL path prefix of the HTTP API',
     default: '/',
   }),
   insecure: option(flag(), {
     short: 'i',
-    about: 'accept any certificate of a node',
+    about: 'do not verify the certificates of the nodes',
     default: 'false',
   }),
   caCert: optional(filePath('file'), {
     short: 'c',
-    about: 'PEM file of the authority that signed the certificates of the nodes',
+    about: 'PEM file with the CA certificate used to verify the nodes',
   }),
   clientCert: optional(filePath('file'), {
     short: 'd',
-    about: 'PEM file with a certificate to show to the nodes',
+    about: 'PEM file with the client certificate',
   }),
-  clientKey: optional(filePath('file'), { short: 'k', about: 'PEM file with its key' }),
-  user: optional(userName(), { short: 'u', about: 'a user of the nodes' }),
+  clientKey: optional(filePath('file'), { short: 'k', about: 'PEM file with the client key' }),
+  user: optional(userName(), { short: 'u', about: 'user to log in as' }),
   version: option(flag(), { short: 'v', about: 'print the version', default: 'false' }),
   httpTimeout: option(duration({ min: '1ms', max: '1h' }), {
     short: 't',
-    about: 'how long a request may take',
+    about: 'request timeout',
     default: '30s',
   }),
 };

@@ -1,4 +1,4 @@
-/** `quorlite rqlite`: the shell for scripts that were written for rqlite's. */
+/** `quorlite rqlite`: a shell that runs scripts written for the rqlite shell. */
 import { QuorliteError } from '../../base/errors.ts';
 import { VERSION } from '../../base/version.ts';
 import type { HttpPort } from '../../client/http-port.ts';
@@ -18,7 +18,7 @@ import { RQLITE_COMMANDS } from './commands.ts';
 import { errorLine, runLines } from './lines.ts';
 import type { RqliteOptions } from './options.ts';
 
-/** Resolves with 0 whatever statements do; with 1 when there is nobody to send them to. */
+/** Resolves with exit code 1 if no node is reachable, otherwise 0, even if statements fail. */
 export async function rqlite(options: RqliteOptions): Promise<number> {
   if (options.version) {
     print(`Version ${VERSION}\n`);
@@ -59,7 +59,7 @@ function reach(options: RqliteOptions, scheme: string, host: string): Promise<Ht
   const nodes = [host, ...alternatives].map((node) => `${scheme}://${node}${path}`);
   const files = { ca: options.caCert, cert: options.clientCert, key: options.clientKey };
   const url = nodes.join(',');
-  // Commands are about the node that was named.
+  // Discovery is off, so that commands such as `.status` go to the node that the user specified.
   return connectTo({ url, ...files, insecure, user, token: null, discover: false });
 }
 
@@ -85,7 +85,7 @@ async function versionOf(port: HttpPort): Promise<string> {
     };
     return status.build?.version ?? 'unknown';
   } catch {
-    // Not every user may ask for the status.
+    // The user may lack permission to read the status.
     return 'unknown';
   }
 }

@@ -1,14 +1,14 @@
 import { QuorliteError } from '../../base/errors.ts';
 
-/** A command line as Go's programs take it. */
+/** A parsed Go-style command line. */
 export interface GoArguments {
   readonly flags: ReadonlyMap<string, string>;
   readonly rest: readonly string[];
 }
 
 /**
- * Takes `-name value`, `-name=value` and the same with two hyphens apart; a switch, as `isSwitch`
- * knows them, has a value only after `=`. What follows the first argument that is no flag is left.
+ * Parses `-name value` and `-name=value`, with one or two hyphens. A boolean flag (see `isSwitch`)
+ * takes a value only after `=`. Parsing stops at the first argument that is not a flag.
  *
  * @throws {QuorliteError} `configuration` when a value is missing
  */

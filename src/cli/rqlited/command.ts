@@ -2,18 +2,18 @@ import type { Command } from 'commander';
 
 import { addGoCommand } from '../command.ts';
 
-/** Adds `rqlited`, whose flags are Go's. */
+/** Adds `rqlited`, which takes Go-style flags. */
 export function addRqlitedCommand(program: Command, onExit: (code: number) => void): void {
   addGoCommand(
     program,
     {
       name: 'rqlited',
-      summary: 'Run one node by the command line of rqlited.',
+      summary: 'Run one node with the flags of rqlited.',
       usage: '[flags] <data directory>',
       about: 'flags such as -http-addr localhost:4001, then the directory',
       notes:
-        'Flags that mean nothing here change nothing; those for which there is something else\n' +
-        'are refused, and the error says what. Options of quorlite serve are variables, such as\n' +
+        'Flags that quorlite does not need are ignored. Unsupported flags are rejected with a\n' +
+        'suggested alternative. Set options of quorlite serve in the environment, for example\n' +
         'QUORLITE_CLUSTER_SECRET. See docs/rqlite.md.\n',
       run: async (all) => (await import('./rqlited.ts')).rqlited(all),
     },

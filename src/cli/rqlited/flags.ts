@@ -3,19 +3,19 @@ import { kebabCase } from '../options/table.ts';
 import { ValueError } from '../options/value.ts';
 import type { ServeOptions } from '../serve/options.ts';
 
-/** What a flag of rqlited is here. */
+/** How quorlite handles a flag of rqlited. */
 type Flag =
-  /** An option of `serve`; `toText` writes the value as that takes it, null: as if not given. */
+  /** Maps to a `serve` option. `toText` converts the value, or returns null to leave it unset. */
   | {
       readonly kind: 'option';
       readonly name: keyof ServeOptions;
       readonly toText: (value: string) => string | null;
     }
-  /** `rqlited.ts` knows what to do. */
+  /** Handled directly in `rqlited.ts`. */
   | { readonly kind: 'own' }
-  /** There is nothing that it could change. */
+  /** Accepted and ignored, because quorlite does not need it. */
   | { readonly kind: 'needless' }
-  /** It is refused, with what to do instead. */
+  /** Rejected as unsupported; `instead` suggests an alternative. */
   | { readonly kind: 'missing'; readonly instead: string };
 
 const OWN: Flag = { kind: 'own' };
@@ -42,7 +42,7 @@ const SWITCHES: ReadonlySet<string> = new Set([
 const EXPORT = 'Let the collector read GET /metrics';
 const PROFILE = 'Ask a running node: GET /debug/pprof';
 
-/** The flags of rqlited 10, and how they are called in `serve`. */
+/** The flags of rqlited 10, and how each is handled. */
 const FLAGS: Readonly<Record<string, Flag>> = {
   version: OWN,
   'extensions-path': missing('Write the functions in JavaScript: quorlite serve --functions'),
@@ -78,7 +78,7 @@ const FLAGS: Readonly<Record<string, Flag>> = {
   'raft-addr': option('peer'),
   'raft-adv-addr': option('peerAdvertise'),
   join: option('join', addresses),
-  // It goes on trying until `-bootstrap-expect-timeout`.
+  // Not needed: a node keeps trying to join until `-bootstrap-expect-timeout`.
   'join-attempts': NEEDLESS,
   'join-interval': NEEDLESS,
   'join-as': OWN,
@@ -121,12 +121,12 @@ export function isSwitch(name: string): boolean {
   return SWITCHES.has(name);
 }
 
-/** What the flag of this name is; undefined: rqlited has none. */
+/** Returns how a flag is handled, or undefined if rqlited has no such flag. */
 export function flagOf(name: string): Flag | undefined {
   return Object.hasOwn(FLAGS, name) ? FLAGS[name] : undefined;
 }
 
-/** What rqlited calls an option of `serve`. */
+/** Returns rqlited's flag name for a `serve` option. */
 export function nameOf(option: string): string {
   const known = Object.entries(FLAGS).find(
     ([, flag]) => flag.kind === 'option' && flag.name === option,
@@ -134,14 +134,14 @@ export function nameOf(option: string): string {
   return known === undefined ? `--${kebabCase(option)}` : `-${known[0]}`;
 }
 
-/** `true` or `false`, as Go reads them. @throws {ValueError} */
+/** Normalizes a Go boolean to `true` or `false`. @throws {ValueError} */
 export function truth(value: string): string {
   if (/^(1|t|T|TRUE|true|True)$/.test(value)) return 'true';
   if (/^(0|f|F|FALSE|false|False)$/.test(value)) return 'false';
   throw new ValueError('it must be true or false');
 }
 
-/** Milliseconds of a duration in Go's notation. @throws {ValueError} */
+/** Parses a Go duration to milliseconds. @throws {ValueError} */
 export function milliseconds(value: string): number {
   const parsed = parseDuration(value);
   if (parsed !== null && parsed >= 0) return parsed;
@@ -153,7 +153,7 @@ function duration(value: string): string | null {
   return parsed === 0 ? null : `${Math.ceil(parsed)}ms`;
 }
 
-/** rqlited took URLs once. */
+/** Normalizes join addresses to `host:port`. Older versions of rqlited took URLs. */
 function addresses(value: string): string {
   return value
     .split(',')

@@ -7,9 +7,9 @@ import type { Logger } from '../../base/logger.ts';
 import { openSurvivor } from '../../catalog/survivor.ts';
 
 /**
- * Takes `raft/peers.json`, by which rqlite recovers a cluster: a list of `id` and `address`. Gives
- * the addresses where the members are now; none: there is no such file. When it names only this
- * node, the others are lost, and it is made a cluster of its own. The file is `peers.info` then.
+ * Processes rqlite's recovery file `raft/peers.json`, a list of `id` and `address`, and renames it
+ * to `peers.info`. Returns the listed addresses, or an empty list if the file does not exist. If
+ * the file lists only this node, the node becomes a new single-node cluster.
  *
  * @throws {QuorliteError} `configuration` when the file cannot be used; others as `openSurvivor`
  */
@@ -27,7 +27,7 @@ export async function takePeers(
     const survivor = await openSurvivor(data, logger);
     try {
       if (survivor.id !== first.id || (id !== null && survivor.id !== id))
-        throw wrong(file, `it names ${first.id} only, and this is ${survivor.id}`);
+        throw wrong(file, `it lists only ${first.id}, but this node is ${survivor.id}`);
       await survivor.makeCluster();
     } finally {
       await survivor.close();
@@ -49,7 +49,7 @@ function parse(file: string): readonly { readonly id: string; readonly address: 
     return typeof id === 'string' && typeof address === 'string' && parseAddress(address) !== null;
   };
   if (Array.isArray(peers) && peers.length > 0 && peers.every(isPeer)) return peers;
-  throw wrong(file, 'it is like [{"id":"n1","address":"10.0.0.1:4002"}]');
+  throw wrong(file, 'it must look like [{"id":"n1","address":"10.0.0.1:4002"}]');
 }
 
 function wrong(file: string, reason: string): QuorliteError {

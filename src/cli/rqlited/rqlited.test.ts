@@ -47,7 +47,7 @@ test("rqlited's flags become the settings of a node", () => {
   assert.deepEqual([batchSize, timeoutMs, transaction], [7, 50, true]);
 });
 
-test('exposuresOf() names ports on which users count for nothing', () => {
+test('exposuresOf() warns about ports that bypass authentication', () => {
   const said = (line: string): string => exposuresOf(settings(line)).join('\n');
   assert.equal(said('/data'), '');
   assert.match(said('-auth users.json /data'), /reaches localhost:4002 can read and change every/);
@@ -56,7 +56,7 @@ test('exposuresOf() names ports on which users count for nothing', () => {
   assert.equal(said(`-auth users.json ${tls} /data`), '');
 });
 
-test('a later node may have the flags of the founders', () => {
+test('a node added later can use the same flags as the initial nodes', () => {
   const founders = '-bootstrap-expect 3 -join a:1,b:1,c:1';
   const expected = (own: string): readonly unknown[] => {
     const { bootstrapExpect, joinTimeoutMs } = settings(`${founders} -raft-addr ${own} /data`);
@@ -67,10 +67,10 @@ test('a later node may have the flags of the founders', () => {
   assert.equal(settings('-bootstrap-expect 2 -join a:1 -raft-addr b:1 /data').bootstrapExpect, 2);
 });
 
-test('what cannot be used is named as rqlited names it', async () => {
+test('errors use the flag names of rqlited', async () => {
   const cases = {
     '-x 1 /data': /Cannot use -x: rqlited has no such flag/,
-    '-extensions-path a.so /data': /-extensions-path: it is not possible here.*--functions/,
+    '-extensions-path a.so /data': /-extensions-path: it is not supported.*--functions/,
     '-http-addr nonsense /data': /Cannot use -http-addr nonsense: /,
     '-raft-snap 0 /data': /Cannot use -raft-snap 0: it must be a whole number/,
     '-raft-reap-node-timeout 1 /data': /-raft-reap-node-timeout 1: it must be a duration/,
@@ -79,10 +79,10 @@ test('what cannot be used is named as rqlited names it', async () => {
   };
   for (const [line, message] of Object.entries(cases))
     assert.throws(() => settings(line), { code: 'configuration', message }, line);
-  await assert.rejects(rqlited(['-node-id', 'a']), /ends with one data directory/);
+  await assert.rejects(rqlited(['-node-id', 'a']), /must end with one data directory/);
 });
 
-test('takePeers() reads where the members are now, once', async () => {
+test('takePeers() reads the member addresses from peers.json only once', async () => {
   const data = await mkdtemp(path.join(tmpdir(), 'quorlite-peers-'));
   try {
     const options = { id: null, logger: silentLogger };
@@ -90,7 +90,7 @@ test('takePeers() reads where the members are now, once', async () => {
     await mkdir(`${data}/raft`, { recursive: true });
     const file = `${data}/raft/peers.json`;
     await writeFile(file, '[{"id":"a","address":"x"}]');
-    await assert.rejects(takePeers(data, options), /peers\.json: it is like \[/);
+    await assert.rejects(takePeers(data, options), /peers\.json: it must look like \[/);
     await writeFile(
       file,
       '[{"id":"a","address":"h:1"},{"id":"b","address":"h:2","non_voter":true}]',

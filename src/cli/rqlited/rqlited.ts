@@ -17,10 +17,10 @@ import { parseArguments } from './arguments.ts';
 import { flagOf, isSwitch, milliseconds, nameOf, truth } from './flags.ts';
 import { takePeers } from './peers.ts';
 
-/** Bytes of the log that stay for each entry of `-raft-snap`. */
+/** Assumed entry size, used to convert the `-raft-snap` entry count to log bytes to keep. */
 const TRAILING_BYTES_PER_ENTRY = 64;
 
-/** rqlite's. */
+/** The defaults of rqlited. */
 const DEFAULTS = { http: 'localhost:4001', peer: 'localhost:4002', discoveryKey: 'rqlite' };
 const BOOTSTRAP_TIMEOUT_MS = 120_000;
 const SNAPSHOT = { intervalMs: 10_000, entries: 8192 };
@@ -42,7 +42,7 @@ const NAMES: OptionNames = {
 
 type Flags = ReadonlyMap<string, string>;
 
-/** `quorlite rqlited`: a node by the command line of rqlited. Resolves with the exit code. */
+/** `quorlite rqlited`: runs a node with the flags of rqlited. Resolves with the exit code. */
 export async function rqlited(given: readonly string[]): Promise<number> {
   const { flags, rest } = parseArguments(given, isSwitch);
   if (flags.has('version')) {
@@ -51,7 +51,7 @@ export async function rqlited(given: readonly string[]): Promise<number> {
   }
   const [directory, ...others] = rest;
   if (directory === undefined || others.length > 0) {
-    throw wrong('the command line: it ends with one data directory, after all flags');
+    throw wrong('the command line: it must end with one data directory, after all flags');
   }
   const data = path.resolve(directory);
   const options = optionsOf(flags, data);
@@ -68,24 +68,24 @@ export async function rqlited(given: readonly string[]): Promise<number> {
 }
 
 /**
- * The flags as options of `serve`.
+ * Converts rqlited's flags to `serve` options.
  *
- * @throws {QuorliteError} `configuration`, with the flag
+ * @throws {QuorliteError} `configuration`, naming the invalid flag
  */
 export function optionsOf(flags: Flags, data: string): ServeOptions {
   const texts: Record<string, string> = { ...DEFAULTS, data };
   for (const [name, value] of flags) {
     const flag = flagOf(name);
     if (flag === undefined) throw wrong(`-${name}: rqlited has no such flag`);
-    if (flag.kind === 'missing') throw wrong(`-${name}: it is not possible here. ${flag.instead}`);
-    // Scripts give empty values for what they do not use.
+    if (flag.kind === 'missing') throw wrong(`-${name}: it is not supported. ${flag.instead}`);
+    // Scripts pass empty values for unused flags, so treat these as unset.
     const text = flag.kind === 'option' && value !== '' ? read(name, value, flag.toText) : null;
     if (flag.kind === 'option' && text !== null) texts[flag.name] = text;
   }
   const sources = { flags: texts, env: process.env, envPrefix: 'QUORLITE_', file: null };
   const options = resolveOptions(serveOptions, { ...sources, flagName: nameOf });
   const { join, peer, peerAdvertise, bootstrapExpect, heartbeat, electionTimeout } = options;
-  // A later node has the flags of the founders, and is none of them.
+  // A node added later may have the same flags as the initial nodes, but must join, not bootstrap.
   const isFounder = join.length < bootstrapExpect || join.includes(peerAdvertise ?? peer);
   return {
     ...options,
@@ -95,7 +95,11 @@ export function optionsOf(flags: Flags, data: string): ServeOptions {
   };
 }
 
-/** The same with what has no option there. @throws {QuorliteError} `configuration` */
+/**
+ * Builds the node settings, including the flags that have no `serve` option.
+ *
+ * @throws {QuorliteError} `configuration`
+ */
 export function settingsFrom(flags: Flags, options: ServeOptions, logger: Logger): NodeSettings {
   const count = (name: string, otherwise: number): number =>
     read(name, flags.get(name) ?? String(otherwise), toCount);
@@ -130,7 +134,7 @@ export function settingsFrom(flags: Flags, options: ServeOptions, logger: Logger
   return complete;
 }
 
-/** Settings of the database that are flags of each node in rqlite. */
+/** Applies the flags that are per node in rqlite but are database settings in quorlite. */
 async function configure(
   { databases, database, entered }: StartedNode,
   flags: Flags,
@@ -153,7 +157,7 @@ async function configure(
   await database.execute({ work, timeoutMs: SETTING_MS, forward: true });
 }
 
-/** Who may do more than its user expects, a line each. */
+/** Returns a warning for each address that allows unauthenticated access. */
 export function exposuresOf(settings: NodeSettings): readonly string[] {
   const { http, auth, peerAddress } = settings;
   const lines: string[] = [];
@@ -162,12 +166,12 @@ export function exposuresOf(settings: NodeSettings): readonly string[] {
       `quorlite: Anybody who reaches ${http.listen} can read and change everything: see -auth`,
     );
   }
-  // Nodes forward the requests of clients, and are believed.
+  // Requests forwarded by peers are trusted, so an open peer port bypasses user authentication.
   const matters = peerAddress !== null && (!isLoopback(peerAddress) || auth !== null);
   if (matters && !provesNodes(settings)) {
     lines.push(
       `quorlite: Anybody who reaches ${peerAddress} can read and change everything as a node, ` +
-        'whatever users there are: give all nodes the same QUORLITE_CLUSTER_SECRET',
+        'without logging in: give all nodes the same QUORLITE_CLUSTER_SECRET',
     );
   }
   return lines;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 
-/** Keeps objects over some collections, as requests do. Prints the MiB for new ones. */
+/** Keeps objects alive across collections, as requests do. Prints the new space size in MiB. */
 const SCRIPT = `
   import { setImmediate } from 'node:timers/promises';
   import v8 from 'node:v8';

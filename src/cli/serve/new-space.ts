@@ -1,12 +1,12 @@
 import { PerformanceObserver } from 'node:perf_hooks';
 import v8 from 'node:v8';
 
-/** Collected some times a second under load, in some milliseconds. */
+/** At this size, garbage collection runs a few times per second under load and takes a few ms. */
 const BYTES_MAX = 16 * 1024 * 1024;
 
 /**
- * Ends the growth of the space where V8 puts new objects when it has `BYTES_MAX`. With requests
- * under way at each collection it would become 128 MiB.
+ * Stops V8's new space (the young generation) from growing once it reaches `BYTES_MAX`. Otherwise
+ * it grows to 128 MiB, because requests in progress survive each collection.
  */
 export function limitNewSpace(): void {
   const observer = new PerformanceObserver(() => {

@@ -30,7 +30,7 @@ const TLS = 'TLS:';
 const BACKUPS = 'Backups:';
 const TUNING = 'Tuning:';
 
-/** `quorlite serve`; durations are milliseconds, sizes bytes, paths absolute. */
+/** Options of `quorlite serve`; durations are milliseconds, sizes bytes, paths absolute. */
 export interface ServeOptions {
   readonly data: string;
   readonly id: string | null;
@@ -88,55 +88,58 @@ export interface ServeOptions {
   readonly syncDelay: number;
 }
 
-/** The table of `serve`. */
+/** Option definitions for `serve`. */
 export const serveOptions: OptionTable<ServeOptions> = {
   data: option(filePath('directory'), {
-    about: 'where this node keeps everything',
+    about: 'data directory of this node',
     default: './quorlite-data',
   }),
   id: optional(nodeId(), {
-    about: 'permanent name of this node; without it the stored one, else one is made',
+    about: 'permanent id of this node (default: the stored id, or a generated one)',
   }),
-  config: optional(filePath('file'), { about: 'TOML file with the options' }),
-  logLevel: option(oneOf(LOG_LEVELS), { about: 'lines to write to stderr', default: 'info' }),
+  config: optional(filePath('file'), { about: 'TOML configuration file' }),
+  logLevel: option(oneOf(LOG_LEVELS), {
+    about: 'minimum level of messages logged to stderr',
+    default: 'info',
+  }),
   logFormat: option(oneOf(LOG_FORMATS), {
-    about: 'how; auto is pretty on a terminal, else json',
+    about: 'log format; auto means pretty on a terminal, otherwise json',
     default: 'auto',
   }),
   http: option(address(), {
     group: ADDRESSES,
-    about: 'where clients connect',
+    about: 'listen address for HTTP clients',
     default: '127.0.0.1:4001',
   }),
   httpAdvertise: optional(reachableAddress(), {
     group: ADDRESSES,
-    about: 'what clients and other nodes are told, when it is not --http',
+    about: 'HTTP address advertised to clients and other nodes (default: --http)',
   }),
   httpAllowHost: option(nameList(), {
     group: ADDRESSES,
-    about: 'further names that clients know this node by, when they are public; * is any',
+    about: 'additional public host names that clients may use for this node; * allows any',
     default: '',
   }),
   httpAllowOrigin: optional(text('origin'), {
     group: ADDRESSES,
-    about: 'web page that may use this node, such as https://app.example.com; *: all may',
+    about: 'origin allowed by CORS, such as https://app.example.com; * allows any',
   }),
   grpc: optional(address(), {
     group: ADDRESSES,
-    about: 'where gRPC clients connect, with the users, TLS and limits of --http',
+    about: 'listen address for gRPC clients; shares the users, TLS and limits of --http',
   }),
   grpcAdvertise: optional(reachableAddress(), {
     group: ADDRESSES,
-    about: 'what gRPC clients are told, when it is not --grpc',
+    about: 'address advertised to gRPC clients (default: --grpc)',
   }),
   peer: option(address(), {
     group: ADDRESSES,
-    about: 'where other nodes connect',
+    about: 'listen address for other nodes',
     default: '127.0.0.1:4002',
   }),
   peerAdvertise: optional(reachableAddress(), {
     group: ADDRESSES,
-    about: 'what other nodes are told, when it is not --peer',
+    about: 'address advertised to other nodes (default: --peer)',
   }),
   join: option(addressList(), {
     group: CLUSTER,
@@ -145,55 +148,55 @@ export const serveOptions: OptionTable<ServeOptions> = {
   }),
   bootstrapExpect: option(count({ min: 0, max: NODES_MAX }), {
     group: CLUSTER,
-    about:
-      'found a cluster with the nodes of --join, this many with this one; 0: join, or be alone',
+    about: 'form a new cluster of this many nodes (this one and --join); 0: join one, or run alone',
     default: '0',
   }),
   peerTransport: option(oneOf(TRANSPORT_NAMES), {
     group: CLUSTER,
-    about: 'protocol between nodes, the same on all; websocket passes HTTP proxies',
+    about: 'transport between nodes, the same on all; websocket works through HTTP proxies',
     default: 'tcp',
   }),
   clusterSecret: optional(text('secret'), {
     group: CLUSTER,
-    about: 'the same on all nodes; needed when --peer is not on this machine only',
+    about: 'shared secret that authenticates nodes; needed if --peer is not a loopback address',
   }),
   role: option(oneOf(ROLES), {
     group: CLUSTER,
     about:
-      'a replica only reads; a standby votes in the place of a voter that is lost; a witness ' +
-      'votes and has no data',
+      'a replica serves reads but does not vote; a standby replaces a failed voter; a witness ' +
+      'votes but stores no data',
     default: NODE_DEFAULTS.role,
   }),
   zone: option(text('name'), {
     group: CLUSTER,
-    about: 'what fails together with this node, such as a rack: a standby elsewhere comes first',
+    about:
+      'failure domain of this node, such as a rack; standbys in other zones are promoted first',
     default: NODE_DEFAULTS.zone,
   }),
   joinTimeout: optional(duration({ min: '1s', max: '24h' }), {
     group: CLUSTER,
-    about: 'end when no cluster is found or founded in this time; without it, wait',
+    about: 'exit if no cluster is joined or created within this time; by default, wait forever',
   }),
   leaveOnStop: option(flag(), {
     group: CLUSTER,
-    about: 'SIGTERM also removes this node from its cluster; the next start is that of a new one',
+    about: 'on SIGTERM, also remove this node from the cluster; it restarts as a new node',
     default: 'false',
   }),
   reapAfter: optional(duration({ min: '1s', max: '8760h' }), {
     group: CLUSTER,
-    about: 'a leader removes voters that are out of reach for so long; without it they stay',
+    about: 'remove voters that have been unreachable for this long; by default, never',
   }),
   reapReplicasAfter: optional(duration({ min: '1s', max: '8760h' }), {
     group: CLUSTER,
-    about: 'the same for nodes without a vote',
+    about: 'like --reap-after, for non-voting nodes',
   }),
   auth: optional(filePath('file'), {
     group: SECURITY,
-    about: 'JSON file with users who may use this node, as for rqlite',
+    about: "JSON file with users and their permissions, in rqlite's format",
   }),
   allowAnonymous: option(flag(), {
     group: SECURITY,
-    about: 'let everybody use --http from other machines: a firewall or proxy protects it',
+    about: 'allow remote HTTP clients without a login; use only behind a firewall or proxy',
     default: 'false',
   }),
   discovery: optional(
@@ -205,21 +208,21 @@ export const serveOptions: OptionTable<ServeOptions> = {
   ),
   discoveryKey: option(text('key'), {
     group: CLUSTER,
-    about: 'name of the cluster in the service',
+    about: 'name of the cluster in the discovery service',
     default: 'quorlite',
   }),
   discoveryConfig: optional(text('json|file'), {
     group: CLUSTER,
-    about: 'how to reach the service, as for rqlite: a JSON object, or a file with one',
+    about: "discovery service settings in rqlite's format: a JSON object or a JSON file",
   }),
   httpCert: optional(filePath('file'), {
     group: TLS,
-    about: 'certificate of this node for clients, in PEM format; with it they use https://',
+    about: 'PEM certificate that this node presents to clients; enables HTTPS',
   }),
   httpKey: optional(filePath('file'), { group: TLS, about: 'private key of --http-cert' }),
   httpCa: optional(filePath('file'), {
     group: TLS,
-    about: 'authority of the certificates of clients; without it those that Node.js knows',
+    about: 'CA certificate used to verify clients (default: the CAs that Node.js trusts)',
   }),
   httpVerifyClient: option(flag(), {
     group: TLS,
@@ -228,51 +231,50 @@ export const serveOptions: OptionTable<ServeOptions> = {
   }),
   httpVerifyCommonName: optional(text('name'), {
     group: TLS,
-    about: 'only those whose certificate has this common name',
+    about: 'common name that client certificates must have',
   }),
   peerCert: optional(filePath('file'), {
     group: TLS,
-    about: 'certificate of this node for other nodes; all nodes of a cluster have one, or none',
+    about: 'certificate that this node presents to other nodes; set it on all nodes or on none',
   }),
   peerKey: optional(filePath('file'), { group: TLS, about: 'private key of --peer-cert' }),
   peerCa: optional(filePath('file'), {
     group: TLS,
-    about: 'authority of the certificates of nodes; without it those that Node.js knows',
+    about: 'CA certificate used to verify nodes (default: the CAs that Node.js trusts)',
   }),
   peerVerifyClient: option(flag(), {
     group: TLS,
-    about: 'nodes that connect to this one need a certificate, too',
+    about: 'require a certificate from nodes that connect to this node',
     default: 'false',
   }),
   peerVerifyCommonName: optional(text('name'), {
     group: TLS,
-    about: 'the common name that certificates of nodes must have',
+    about: 'common name that node certificates must have',
   }),
   peerVerifyName: optional(text('name'), {
     group: TLS,
-    about: 'the host name they must have, when it is not that of their address',
+    about: 'host name that node certificates must have (default: the host of the peer address)',
   }),
   peerNoVerify: option(flag(), {
     group: TLS,
-    about: 'connect to nodes whatever their certificates are',
+    about: 'do not verify certificates when connecting to other nodes',
     default: 'false',
   }),
   functions: optional(filePath('file'), {
-    about: 'JavaScript module with SQL functions of your own; give it to all nodes',
+    about: 'JavaScript module with user-defined SQL functions; set it on all nodes',
   }),
   autoBackup: optional(filePath('file'), {
     group: BACKUPS,
-    about:
-      'JSON file that says where backups go and how often, as for rqlite; give it to all nodes',
+    about: "JSON file with the backup target and interval, in rqlite's format; set it on all nodes",
   }),
   autoRestore: optional(filePath('file'), {
     group: BACKUPS,
-    about: 'JSON file that names the backup a new cluster begins with; give it to all founders',
+    about: 'JSON file naming the backup to restore into a new cluster; set it on all initial nodes',
   }),
   cdcConfig: optional(text('url|stdout|file'), {
     about:
-      'who gets the changes of main, as for rqlite; give it to all nodes. The setting sinks of a ' +
-      'database can do more',
+      'where to send row changes of the database main, as in rqlite; set it on all nodes. The ' +
+      'database setting "sinks" has more options',
   }),
   electionTimeout: option(duration({ min: '20ms', max: '10m' }), {
     group: TUNING,
@@ -286,36 +288,36 @@ export const serveOptions: OptionTable<ServeOptions> = {
   }),
   readWorkers: optional(count({ min: 1, max: 64 }), {
     group: TUNING,
-    about: 'threads for long reads; without it one less than processors, from 2 to 4',
+    about: 'threads for long reads; by default the CPU count minus one, between 2 and 4',
   }),
   writeTimeout: option(duration({ min: '10ms', max: '1h' }), {
     group: TUNING,
-    about: 'limit of one request that writes; all other writes wait for it',
+    about: 'time limit for one write request, which blocks all other writes while it runs',
     default: durationText(NODE_DEFAULTS.writeTimeoutMs),
   }),
   transactionIdle: option(duration({ min: '10ms', max: '50s' }), {
     group: TUNING,
-    about: 'how long a transaction waits for its next request; other writes wait for it',
+    about: 'maximum idle time of an open transaction, which blocks other writes',
     default: '5s',
   }),
   transactionTimeout: option(duration({ min: '10ms', max: '1h' }), {
     group: TUNING,
-    about: 'limit of a transaction over several requests',
+    about: 'time limit for a transaction that spans several requests',
     default: '60s',
   }),
   compactBytes: option(size({ min: '64KiB', max: '64GiB' }), {
     group: TUNING,
-    about: 'size of the log at which the database is written to disk and the log shortened',
+    about: 'log size at which the database is written to disk and the log is compacted',
     default: sizeText(NODE_DEFAULTS.compactBytes),
   }),
   trailingBytes: option(size({ min: '0', max: '64GiB' }), {
     group: TUNING,
-    about: 'how much of it is kept for nodes that are behind',
+    about: 'amount of log kept after compaction, for nodes that are behind',
     default: sizeText(NODE_DEFAULTS.trailingBytes),
   }),
   maxBody: option(size({ min: '1KiB', max: '1GiB' }), {
     group: TUNING,
-    about: 'largest request',
+    about: 'maximum size of a request body',
     default: sizeText(DEFAULT_HTTP_LIMITS.bodyBytesMax),
   }),
   syncDelay: option(duration({ min: '0', max: '1s' }), {

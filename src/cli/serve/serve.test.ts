@@ -16,7 +16,7 @@ function refuses(flags: Readonly<Record<string, string>>, message: RegExp): void
   assert.throws(() => check(flags), { code: 'configuration', message });
 }
 
-test('serve takes the defaults and a complete cluster', () => {
+test('serve accepts the defaults and a complete cluster configuration', () => {
   check({});
   check({
     http: '0.0.0.0:4001',
@@ -30,27 +30,27 @@ test('serve takes the defaults and a complete cluster', () => {
   });
 });
 
-test('serve wants an address that others can reach', () => {
+test('serve requires an address that others can reach', () => {
   refuses({ http: '0.0.0.0:4001' }, /as --http-advertise$/);
   refuses({ peer: '[::]:4002', clusterSecret: 'x' }, /as --peer-advertise$/);
 });
 
-test('serve wants a secret when nodes meet on a network', () => {
+test('serve requires a secret when the peer address is not loopback', () => {
   refuses({ peer: '10.0.0.1:4002' }, /same --cluster-secret$/);
 });
 
-test('serve wants a secret when there are users', () => {
+test('serve requires a secret when there are users', () => {
   refuses({ auth: 'users.json' }, /Cannot use --auth alone: .* same --cluster-secret$/);
   check({ auth: 'users.json', clusterSecret: 'x' });
 });
 
-test('serve takes certificates of an own authority instead of a secret', () => {
+test('serve accepts certificates from a private CA instead of a secret', () => {
   const tls = { peerCert: 'n.crt', peerKey: 'n.key', peerVerifyClient: 'true' };
   check({ peer: '10.0.0.1:4002', peerCa: 'ca.crt', ...tls });
   refuses({ peer: '10.0.0.1:4002', ...tls }, /same --cluster-secret$/);
 });
 
-test('serve wants a certificate and its key, and to know what a name is for', () => {
+test('serve rejects incomplete TLS options', () => {
   refuses({ httpCert: 'a.crt' }, /both a certificate and its key, --http-cert and --http-key$/);
   refuses({ peerVerifyName: 'a' }, /both a certificate and its key, --peer-cert and --peer-key$/);
   const http = { httpCert: 'a.crt', httpKey: 'a.key', httpVerifyCommonName: 'app' };
@@ -58,20 +58,20 @@ test('serve wants a certificate and its key, and to know what a name is for', ()
   check({ ...http, httpVerifyClient: 'true' });
 });
 
-test('serve wants several heartbeats in an election timeout', () => {
+test('serve requires several heartbeats in an election timeout', () => {
   refuses({ heartbeat: '600ms' }, /at most half of --election-timeout/);
 });
 
-test('serve wants to know whom to bootstrap with', () => {
+test('serve requires --join with --bootstrap-expect', () => {
   refuses({ bootstrapExpect: '3' }, /peer addresses of the nodes as --join$/);
 });
 
-test('serve wants users when others can connect', () => {
+test('serve requires users when remote clients can connect', () => {
   refuses({ http: '10.0.0.1:4001' }, /users as --auth, or say with --allow-anonymous that/);
   check({ http: '10.0.0.1:4001', allowAnonymous: 'true' });
 });
 
-test('serve takes a service that knows the nodes instead of their addresses', () => {
+test('serve accepts --discovery instead of --join', () => {
   check({ discovery: 'dns', bootstrapExpect: '3' });
   check({ discovery: 'consul-kv' });
   refuses({ discovery: 'dns', join: 'db1:4002' }, /--join and --discovery together/);

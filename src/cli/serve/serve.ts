@@ -14,10 +14,10 @@ import { limitNewSpace } from './new-space.ts';
 import type { ServeOptions } from './options.ts';
 import { httpTlsOf, peerTlsOf } from './tls.ts';
 
-/** The node stopped by itself: EX_SOFTWARE of sysexits.h, which no other end of ours has. */
+/** Exit code used only when the node stops on its own: EX_SOFTWARE from sysexits.h. */
 const STOPPED_ITSELF = 70;
 
-/** What errors call the options. */
+/** The flag names to use in error messages. */
 export const FLAGS: OptionNames = {
   httpAdvertise: '--http-advertise',
   peerAdvertise: '--peer-advertise',
@@ -39,7 +39,7 @@ export async function serve(options: ServeOptions): Promise<number> {
   return await runNode(settings, () => {});
 }
 
-/** Runs a node until it stops, or is asked to; `onStarted` hears of it. Gives the exit code. */
+/** Starts a node, calls `onStarted`, and resolves with the exit code when the node has stopped. */
 export async function runNode(
   settings: NodeSettings,
   onStarted: (node: StartedNode) => void,
@@ -54,7 +54,7 @@ export async function runNode(
   );
   process.send?.({ kind: 'listening' });
   onStarted(node);
-  // A process that is killed later could not keep what it compiled.
+  // Write the compile cache now, because the process cannot write it if it is killed later.
   flushCompileCache();
   const reason = await Promise.race([stop.then(() => 'asked' as const), node.stopped]);
   if (reason === 'asked') {
@@ -62,11 +62,11 @@ export async function runNode(
     return 0;
   }
   const why = reason === null ? 'the node stopped' : describeFailure(reason);
-  console.error(`quorlite: Cannot go on: ${why}`);
+  console.error(`quorlite: Cannot continue: ${why}`);
   return STOPPED_ITSELF;
 }
 
-/** The options as a node takes them. */
+/** Converts the command-line options to node settings. */
 export function settingsOf(options: ServeOptions, logger: Logger): NodeSettings {
   checkWayIn(options);
   return {
@@ -130,7 +130,7 @@ function serversOf(options: ServeOptions): Pick<NodeSettings, 'http' | 'grpc'> {
   throw new QuorliteError('configuration', 'Cannot use --grpc-advertise: give --grpc, too');
 }
 
-/** A node gets into a cluster by addresses, or by a service that knows them. */
+/** Rejects invalid combinations of `--join`, `--discovery` and `--bootstrap-expect`. */
 function checkWayIn({ bootstrapExpect, join, discovery }: ServeOptions): void {
   const refuse = (reason: string): never => {
     throw new QuorliteError('configuration', `Cannot use ${reason}`);
@@ -142,7 +142,7 @@ function checkWayIn({ bootstrapExpect, join, discovery }: ServeOptions): void {
     refuse('--join and --discovery together: both say where the nodes are');
   } else if (bootstrapExpect > 0 && discovery.endsWith('-kv')) {
     refuse(
-      `--bootstrap-expect with ${discovery}: one node founds the cluster and the others join it`,
+      `--bootstrap-expect with ${discovery}: one node creates the cluster and the others join it`,
     );
   }
 }
@@ -165,7 +165,7 @@ async function stopOnSignals(): Promise<void> {
   await promise;
 }
 
-/** A child of `dev` or `demo` ends with its parent, even when that is killed. */
+/** Makes a child of `dev` or `demo` exit with its parent, even if the parent is killed. */
 function leaveWithParent(): void {
   if ((process.env[SUPERVISED_VARIABLE] ?? '') === '') return;
   process.once('disconnect', killItself);

@@ -7,7 +7,7 @@ interface Pair {
   readonly key: string | null;
 }
 
-/** TLS for clients; null without any of its options. */
+/** Returns the TLS settings for client connections, or null if no such option is set. */
 export function httpTlsOf(options: ServeOptions): ServerTlsSettings | null {
   return withPair(
     'http',
@@ -20,7 +20,7 @@ export function httpTlsOf(options: ServeOptions): ServerTlsSettings | null {
   );
 }
 
-/** TLS between nodes; null without any of its options. */
+/** Returns the TLS settings for peer connections, or null if no such option is set. */
 export function peerTlsOf(options: ServeOptions): PeerTlsSettings | null {
   return withPair(
     'peer',

@@ -1,4 +1,4 @@
-/** A value as it came from the cluster. */
+/** A column value returned by the cluster. */
 export type Cell = null | boolean | number | bigint | string | Uint8Array;
 
 /** The rows of one statement. */
@@ -7,14 +7,14 @@ export interface RowSet {
   readonly rows: readonly (readonly Cell[])[];
 }
 
-/** As people read it; a BLOB as SQL has it, or as an array of its bytes. */
+/** Formats a value for display. A BLOB becomes a hex literal or an array of bytes. */
 export function plain(cell: Exclude<Cell, null>, blobArrays = false): string {
   if (typeof cell === 'boolean') return cell ? 'true' : 'false';
   if (!(cell instanceof Uint8Array)) return String(cell);
   return blobArrays ? `[${cell.join(' ')}]` : `x'${Buffer.from(cell).toString('hex')}'`;
 }
 
-/** A value as a statement can have it. */
+/** Formats a value as an SQL literal. */
 export function literal(cell: Cell): string {
   if (cell === null) return 'NULL';
   if (typeof cell === 'string') return `'${cell.replaceAll("'", "''")}'`;
@@ -22,9 +22,9 @@ export function literal(cell: Cell): string {
   return plain(cell);
 }
 
-/** Text with control characters spelled out, so that data cannot drive the terminal. */
+/** Escapes control characters, so that data cannot send commands to the terminal. */
 export function visible(text: string, keep = ''): string {
-  // Tabs and line breaks are the common ones; C0, DEL and C1 are all there are.
+  // Match all control characters: C0, DEL and C1.
   return text.replaceAll(/[\0-\x1f\x7f-\x9f]/g, (character) => {
     if (keep.includes(character)) return character;
     if (character === '\n') return String.raw`\n`;

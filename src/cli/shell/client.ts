@@ -6,14 +6,14 @@ import type { HttpPort } from '../../client/http-port.ts';
 import type { Connection, RunSettings, StatementOutcome } from './connection.ts';
 import { roleOf } from './plan.ts';
 
-/** How often a write is begun again after the leader was lost, when nothing of it happened. */
+/** Maximum attempts for a write that is rolled back because the leader was lost. */
 const TRIES_MAX = 3;
 
-/** A database of a cluster, over HTTP. */
+/** The shell's HTTP connection to one database of a cluster. */
 export class Client implements Connection, AsyncDisposable {
   /** The name of the database. */
   database: string;
-  /** Where it is. */
+  /** The connection to the current database. */
   port: HttpPort;
   readonly #cluster: HttpPort;
 
@@ -23,7 +23,7 @@ export class Client implements Connection, AsyncDisposable {
     this.#cluster = port;
   }
 
-  /** Goes on with another one. @throws {QuorliteError} `unknown-database`, with those there are */
+  /** Switches to another database. @throws {QuorliteError} `unknown-database` */
   async use(database: string): Promise<void> {
     const port = this.#cluster.database(database);
     await port.query(questionOf([{ sql: 'SELECT 1', positional: [], named: [] }], {}, DEFAULTS));
@@ -44,7 +44,7 @@ export class Client implements Connection, AsyncDisposable {
       return (await this.port.query(question)).outcomes.map(toOutcome);
     } catch (cause) {
       if (signal?.aborted !== true || roles.every((role) => role === 'read')) throw cause;
-      // A node completes it, whether somebody waits or not.
+      // The node may still complete the write after the client has stopped waiting.
       throw new QuorliteError('unknown-outcome', messageOf(cause), { cause });
     }
   }
@@ -55,8 +55,8 @@ export class Client implements Connection, AsyncDisposable {
 }
 
 /**
- * Runs statements so that they end when their client leaves: a node completes every other write,
- * whether somebody waits or not. They are a transaction that stays open until all of them have run.
+ * Runs statements in an interactive transaction, so that the user can cancel them before the
+ * commit. A node completes an ordinary write even if its client disconnects.
  */
 async function runStoppably(port: Port, question: Question): Promise<readonly Outcome[]> {
   for (let tries = 1; ; tries++) {
@@ -77,14 +77,14 @@ async function runOpen(port: Port, question: Question): Promise<readonly Outcome
   const { transaction } = begun;
   const failed = begun.outcomes.findIndex(({ kind }) => kind === 'error');
   const outcomes = begun.outcomes.slice(failed === 0 ? 0 : 1, failed < 0 ? undefined : failed + 1);
-  // A statement can have ended it, as with `ON CONFLICT ROLLBACK`.
+  // A statement may have ended the transaction, for example with `ON CONFLICT ROLLBACK`.
   if (transaction === null) return outcomes;
   if (signal?.aborted === true || (failed >= 0 && isAtomic)) {
     port.abandon(transaction);
     signal?.throwIfAborted();
     return outcomes;
   }
-  // `INSERT OR FAIL` keeps what it did before its error. From here on nothing can be stopped.
+  // Commit even after an error: `INSERT OR FAIL` keeps earlier rows. This cannot be cancelled.
   const end = { ...open, statements: [COMMIT], transaction, signal: null };
   const [committed] = (await port.execute(end)).outcomes;
   return committed?.kind === 'error' ? [committed] : outcomes;

@@ -10,7 +10,7 @@ const COLUMNS = [
   ['river', 'name'],
 ];
 
-test('complete() offers keywords, tables and columns where they can stand', async () => {
+test('complete() offers keywords, tables and columns depending on the context', async () => {
   await using fake = await FakeShell.start(answering(() => COLUMNS));
   const cases: Readonly<Record<string, readonly string[]>> = {
     SEL: ['SELECT'],
@@ -29,7 +29,7 @@ test('complete() offers keywords, tables and columns where they can stand', asyn
   }
 });
 
-test('complete() offers keywords when nobody answers', async () => {
+test('complete() offers keywords when the schema query fails', async () => {
   await using fake = await FakeShell.start(() => ({ status: 400, body: '' }));
   assert.deepEqual(await complete(fake.shell, 'drop ta'), [['table'], 'ta']);
 });

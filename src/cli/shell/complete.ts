@@ -4,18 +4,18 @@ import { VISIBLE } from './commands/schema.ts';
 import { KEYWORDS } from './keywords.ts';
 import { nameOf } from './rows.ts';
 
-/** What can stand in the place of a word, and the word. */
+/** The completion candidates, and the word being completed. */
 export type Completion = [words: string[], word: string];
 
-/** The table that each column belongs to, and the column. */
+/** Query for the table name and column name of every column. */
 const COLUMNS =
   `SELECT t.name, c.name FROM (SELECT name FROM sqlite_schema WHERE type IN ('table', 'view') ` +
   `AND ${VISIBLE}) t, pragma_table_info(t.name) c`;
 
-/** After them comes the name of a table. */
+/** Matches keywords that are followed by a table name. */
 const BEFORE_TABLE = /\b(?:from|join|into|update|table|references)\s+$/i;
 
-/** What the Tab key offers for the last word of `line`: nothing of it changes the database. */
+/** Returns tab completions for the last word of `line`. Never modifies the database. */
 export async function complete(shell: Shell, line: string): Promise<Completion> {
   const [word = ''] = /[\w.]*$/.exec(line) ?? [];
   const before = line.slice(0, line.length - word.length);
@@ -41,7 +41,7 @@ export async function complete(shell: Shell, line: string): Promise<Completion> 
   }
   if (BEFORE_TABLE.test(before)) return offer(word, tablesOf(names));
   if (word === '') return [[], word];
-  // Keywords in the case of what is there.
+  // Offer keywords in the letter case that the user typed.
   const isLower = word !== word.toUpperCase();
   const keywords = KEYWORDS.map((keyword) => (isLower ? keyword.toLowerCase() : keyword));
   const columns = names.rows.map(([, column]) => nameOf(String(column)));
@@ -56,7 +56,7 @@ async function namesOf({ session }: Shell): Promise<RowSet> {
   try {
     return await session.rowsOf(COLUMNS);
   } catch {
-    // Without a cluster there are the keywords.
+    // If the schema cannot be read, only keywords are offered.
     return { columns: [], rows: [] };
   }
 }

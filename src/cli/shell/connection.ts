@@ -1,7 +1,7 @@
 import type { ReadLevel } from '../../base/read-level.ts';
 import type { RowSet } from './cell.ts';
 
-/** What became of one statement. */
+/** The result of one statement. */
 export type StatementOutcome =
   | { readonly kind: 'rows'; readonly rows: RowSet }
   | {
@@ -11,20 +11,20 @@ export type StatementOutcome =
     }
   | { readonly kind: 'error'; readonly message: string };
 
-/** What holds for every request of a session. */
+/** Settings that apply to every request of a session. */
 export interface RequestSettings {
-  /** For requests that only read. */
+  /** The consistency level of read-only requests. */
   readonly level: ReadLevel;
   readonly timeoutMs: number;
-  /** Ends a read, and the wait for a write. */
+  /** Cancels a read. For a write, it only stops waiting, unless `stopsWrites` is set. */
   readonly signal: AbortSignal | null;
-  /** `signal` ends writes as well, and nothing of them happens; each takes one request more. */
+  /** Whether `signal` also cancels and rolls back writes. Costs one extra request per write. */
   readonly stopsWrites: boolean;
 }
 
 /** How statements are run. */
 export interface RunSettings extends RequestSettings {
-  /** All or nothing, stopping at the first error. */
+  /** Whether to run the statements atomically, stopping at the first error. */
   readonly transaction: boolean;
 }
 
@@ -33,7 +33,7 @@ export interface Connection {
   /**
    * Runs statements as one request. The outcomes stop at the first error of a transaction.
    *
-   * @throws {QuorliteError} when nothing was done, and `unknown-outcome` when that is not known
+   * @throws {QuorliteError} if the request had no effect; `unknown-outcome` if it may have had one
    */
   run(statements: readonly string[], settings: RunSettings): Promise<readonly StatementOutcome[]>;
 }

@@ -14,7 +14,7 @@ async function read(pieces: readonly string[]): Promise<readonly CsvRecord[]> {
   return records;
 }
 
-test('csvRecords() gives the same for any cut of the text', async () => {
+test('csvRecords() returns the same records wherever the input is split', async () => {
   const records = [
     { fields: ['a', 'b "x", y', ''], line: 1 },
     { fields: ['', '2'], line: 3 },
@@ -27,7 +27,7 @@ test('csvRecords() gives the same for any cut of the text', async () => {
   assert.deepEqual(await read([]), []);
 });
 
-test('csvRecords() refuses a quote that does not end where a field does', async () => {
+test('csvRecords() rejects an unclosed quote, and text after a closing quote', async () => {
   await assert.rejects(read(['a\n"b\nc\n']), /^Error: line 2 has a quote/);
   await assert.rejects(read(['"a"b\n']), /^Error: line 1 has a quote/);
 });

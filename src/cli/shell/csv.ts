@@ -4,15 +4,15 @@ export interface CsvRecord {
   readonly line: number;
 }
 
-/** A quoted field, or what stands up to the next separator; and that. */
+/** Matches a quoted or unquoted field and the separator after it. */
 const FIELD = /(?:"([^"]*(?:""[^"]*)*)"|([^",\r\n][^,\r\n]*|))(,|\r?\n)/y;
 
-/** The records of a CSV file that comes in pieces (RFC 4180). @throws when a quote never ends */
+/** Parses CSV (RFC 4180) from a stream of text chunks. @throws if a quoted field is malformed */
 export async function* csvRecords(source: AsyncIterable<string>): AsyncGenerator<CsvRecord> {
   let text = '';
   let line = 1;
   let isFirst = true;
-  /** Gives the complete records of `text`, and leaves the rest. */
+  /** Yields the complete records in `text`, and keeps the remainder for the next chunk. */
   const take = function* (): Generator<CsvRecord> {
     let fields: string[] = [];
     let used = 0;
@@ -22,7 +22,7 @@ export async function* csvRecords(source: AsyncIterable<string>): AsyncGenerator
       fields.push(quoted?.replaceAll('""', '"') ?? bare);
       if (end === ',') continue;
       const record = text.slice(used, FIELD.lastIndex);
-      // A line without anything is no record.
+      // Skip empty lines.
       if (!/^\r?\n$/.test(record)) yield { fields, line };
       line += record.split('\n').length - 1;
       used = FIELD.lastIndex;
@@ -33,10 +33,11 @@ export async function* csvRecords(source: AsyncIterable<string>): AsyncGenerator
   for await (const piece of source) {
     text += isFirst ? piece.replace(/^\uFEFF/, '') : piece;
     isFirst = false;
-    // A quote can still go on: only what ends with a line break can be complete.
+    // Only a chunk with a line break can complete a record.
     if (piece.includes('\n')) yield* take();
   }
   if (text !== '') text += '\n';
   yield* take();
-  if (text !== '') throw new Error(`line ${line} has a quote without its end, or text behind one`);
+  if (text !== '')
+    throw new Error(`line ${line} has a quote that is not closed, or text after a closing quote`);
 }

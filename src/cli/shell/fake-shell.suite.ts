@@ -41,14 +41,14 @@ export class FakeShell implements AsyncDisposable {
     return new FakeShell(await FakeServer.start(script), commands);
   }
 
-  /** What has been written since the last time. */
+  /** Returns the output written since the last call. */
   written(): string {
     const text = this.#written;
     this.#written = '';
     return text;
   }
 
-  /** Runs a command, and gives what it has written. */
+  /** Runs a dot command and returns its output. */
   async run(line: string): Promise<string> {
     await runDotCommand(this.shell, line);
     return this.written();
@@ -60,7 +60,7 @@ export class FakeShell implements AsyncDisposable {
   }
 }
 
-/** The statements of a request in Hrana; none of another one. */
+/** Returns the statements of a Hrana request, or an empty list for any other request. */
 export function statementsOf({ target, body }: Seen): readonly string[] {
   if (!target.startsWith('/v3/pipeline')) return [];
   const { requests } = JSON.parse(body) as {
@@ -71,7 +71,7 @@ export function statementsOf({ target, body }: Seen): readonly string[] {
   return requests.flatMap(({ batch }) => (batch?.steps ?? []).map(({ stmt }) => stmt.sql));
 }
 
-/** A cluster that answers statements with rows of texts, if there are some, and asks `others`. */
+/** A fake server script that answers statements with `rowsOf`, and other requests with `others`. */
 export function answering(
   rowsOf: (sql: string) => readonly (readonly string[])[],
   others: (seen: Seen) => FakeAnswer = () => ({ body: '' }),

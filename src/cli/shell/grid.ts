@@ -4,12 +4,12 @@ import { type Cell, plain, type RowSet, visible } from './cell.ts';
 import type { RowFormat } from './rows.ts';
 import { cut, displayWidth, pad } from './width.ts';
 
-/** What a grid is drawn with. An empty rule is not drawn. */
+/** The border characters of a grid. A null rule is not drawn. */
 interface Frame {
   readonly left: string;
   readonly between: string;
   readonly right: string;
-  /** The lines above, under the names, and below: their ends, their crossings and their filling. */
+  /** The horizontal lines at the top, below the header, and at the bottom. */
   readonly rules: readonly [top: Rule, middle: Rule, bottom: Rule];
 }
 
@@ -38,7 +38,7 @@ const FRAMES: Readonly<Record<'table' | 'box' | 'markdown' | 'column', Frame>> =
   column: { left: '', between: '  ', right: '', rules: [null, ['', '-', '  ', ''], null] },
 };
 
-/** Columns under each other, numbers to the right. */
+/** Formats rows as aligned columns, with numbers right-aligned. */
 export function formatGrid({ columns, rows }: RowSet, format: RowFormat): string {
   const { mode, widths: wanted } = format;
   const frame = FRAMES[mode as keyof typeof FRAMES];

@@ -21,7 +21,7 @@ test('openHistoryFile() keeps lines in a file that only the owner reads', (t) =>
   assert.equal(readFileSync(file, 'utf8'), 'SELECT 1;\nSELECT 2;\n');
 });
 
-test('openHistoryFile() works without a file when there can be none', () => {
+test('openHistoryFile() works in memory when the file cannot be created', () => {
   const history = openHistoryFile(path.join(process.execPath, 'history'));
   history.add(['SELECT 1;']);
   assert.deepEqual(history.lines, ['SELECT 1;']);

@@ -3,25 +3,25 @@ import os from 'node:os';
 import path from 'node:path';
 
 const LINES_MAX = 1000;
-/** What people type can hold secrets. */
+/** Owner-only permissions, because the history may contain secrets. */
 const PRIVATE = { directory: 0o700, file: 0o600 } as const;
 
-/** What was typed before, kept in a file that only its owner reads. */
+/** The input history, stored in a file that only its owner can read. */
 export interface History {
-  /** The newest first; readline adds each line to it. */
+  /** The entries, newest first. readline adds each typed line to this array. */
   readonly lines: string[];
-  /** Keeps what was typed on some lines as one entry, so that one key brings all of it back. */
+  /** Stores several lines as one entry, so that the Up key recalls the whole statement. */
   add(typed: readonly string[]): void;
 }
 
-/** Opens the history under XDG_STATE_HOME; a history that cannot be kept is no reason to fail. */
+/** Opens the history under XDG_STATE_HOME. If the file is not writable, history stays in memory. */
 export function openHistory(env: Readonly<Record<string, string | undefined>>): History {
   const state = env['XDG_STATE_HOME'] ?? '';
   const base = state === '' ? path.join(os.homedir(), '.local', 'state') : state;
   return openHistoryFile(path.join(base, 'quorlite', 'history'));
 }
 
-/** `openHistory` for a known file. */
+/** Opens the history stored in `file`. */
 export function openHistoryFile(file: string): History {
   const kept = readLines(file);
   let writable = prepare(file, kept);
@@ -51,7 +51,7 @@ function readLines(file: string): string[] {
     const lines = readFileSync(file, 'utf8').split('\n');
     return lines.filter((line) => line !== '').slice(-LINES_MAX);
   } catch {
-    // The first time, or not readable: start without.
+    // The file is missing or unreadable, so start with an empty history.
     return [];
   }
 }

@@ -5,16 +5,16 @@ import { ScriptError } from './plan.ts';
 import { nameOf } from './rows.ts';
 import type { Session } from './session.ts';
 
-/** Where the records of a file go, and how many of them begin it that are none. */
+/** The target table of an import, and the number of leading records to skip. */
 export interface Import {
   readonly table: string;
   readonly skip: number;
 }
 
 /**
- * Inserts the records of a CSV file into a table, as texts, which the types of its columns turn
- * into numbers. A table that does not exist is made, and the first record names its columns. Gives
- * the number of records.
+ * Inserts CSV records into a table and returns their number. Values are inserted as text, and
+ * column affinity converts them. A missing table is created, with column names from the first
+ * record.
  *
  * @throws {QuorliteError} naming the line that failed; the records before it are inserted
  */
@@ -48,7 +48,7 @@ export async function importCsv(
     return count;
   } catch (error) {
     const isPlaced = error instanceof ScriptError;
-    // What came before an error of the file is still to be sent.
+    // After a malformed record, still send the buffered records that precede it.
     if (!isPlaced) await session.flush();
     const text = `Cannot import${isPlaced ? ` line ${error.line}` : ''}: ${messageOf(error)}`;
     throw new QuorliteError('sql', text, { cause: error });

@@ -1,4 +1,4 @@
-/** Lines of a text that comes in pieces, each with its line break; the last one may lack it. */
+/** Splits a stream of text chunks into lines. Each line keeps its line break, if it has one. */
 export async function* linesOf(
   source: AsyncIterable<string> | Iterable<string>,
 ): AsyncGenerator<string> {

@@ -1,6 +1,6 @@
 import { visible } from './cell.ts';
 
-/** A JSON document for people: a line for each value, under the names that lead to it. */
+/** Formats a JSON document as an indented outline, with one value per line. */
 export function outline(document: unknown, indent = ''): string {
   if (typeof document !== 'object' || document === null) return `${indent}${textOf(document)}\n`;
   const lines = Object.entries(document).map(([name, value]: [string, unknown]) => {

@@ -5,16 +5,16 @@ import type { Progress } from '../progress.ts';
 
 /** Where a session writes: to the standard output, or to a file for a while. */
 export class Output {
-  /** The file; null: standard output. */
+  /** The current output file, or null for standard output. */
   file: string | null = null;
-  /** What stands on the line that is written next. */
+  /** The progress bar to erase before writing to standard output. */
   progress: Pick<Progress, 'clear'> | null = null;
   #descriptor: number | null = null;
-  /** Until when the file is written: `next` opened it for one result, `last` is the one. */
+  /** State of `.once`: `next` while that command runs, `last` until the following result ends. */
   #until: 'closed' | 'next' | 'last' = 'closed';
   readonly #write: (text: string | Uint8Array) => void;
 
-  /** `write` is for what goes to no file. */
+  /** `write` receives the output while no file is open. */
   constructor(write: (text: string | Uint8Array) => void) {
     this.#write = write;
   }
@@ -28,8 +28,8 @@ export class Output {
   }
 
   /**
-   * Goes on in `file`, in the place of what is there; null: in the standard output. `isOnce`: until
-   * the next statement or command has ended.
+   * Redirects output to `file`, overwriting it, or to standard output if `file` is null. With
+   * `isOnce`, the redirection ends after the next statement or command.
    */
   open(file: string | null, isOnce: boolean): void {
     this.close();
@@ -39,7 +39,7 @@ export class Output {
     if (isOnce) this.#until = 'next';
   }
 
-  /** A statement or a command has ended; the first one is that which has opened the file. */
+  /** Called after each statement or command, including the `.once` that opened the file. */
   next(): void {
     if (this.#until === 'last') this.close();
     else if (this.#until === 'next') this.#until = 'last';

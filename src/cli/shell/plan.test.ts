@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { roleOf, ScriptPlan, type PlannedRequest } from './plan.ts';
 
-/** The requests of a script of one-line statements, in short. */
+/** Plans a script of one-line statements, and returns a summary of each request. */
 function plan(statements: readonly string[]): readonly string[] {
   const script = new ScriptPlan();
   const requests = statements.flatMap((sql, at) => script.add({ sql, line: at + 1 }));
@@ -15,7 +15,7 @@ function inShort(request: PlannedRequest): string {
   return `${request.kind} ${request.statements.map(({ line }) => line).join(',')}`;
 }
 
-test('roleOf() goes by the first word', () => {
+test('roleOf() classifies a statement by its first word', () => {
   const roles = (statements: readonly string[]): readonly string[] => statements.map(roleOf);
   assert.deepEqual(roles(['BEGIN', 'begin transaction;', 'BEGIN IMMEDIATE']), [
     'begin',
@@ -45,7 +45,7 @@ test('roleOf() goes by the first word', () => {
   ]);
 });
 
-test('roleOf() looks behind the definitions of a WITH', () => {
+test('roleOf() uses the verb after a WITH clause', () => {
   const definition = "WITH a(x) AS (SELECT ')' /* ( */), insert_a AS (DELETE)";
   assert.equal(roleOf(`${definition} SELECT replace(x, 1, 2) FROM a`), 'read');
   assert.equal(roleOf(`${definition} INSERT INTO b SELECT x FROM a`), 'write');
@@ -56,7 +56,7 @@ test('ScriptPlan sends statements together and keeps their order', () => {
   assert.deepEqual(plan([]), []);
 });
 
-test('ScriptPlan sends alone what must not be in a transaction', () => {
+test('ScriptPlan does not batch statements that must run outside a transaction', () => {
   assert.deepEqual(plan(['PRAGMA foreign_keys=OFF', 'INSERT', 'VACUUM', 'INSERT']), [
     'alone 1',
     'batch 2',
@@ -65,7 +65,7 @@ test('ScriptPlan sends alone what must not be in a transaction', () => {
   ]);
 });
 
-test('ScriptPlan makes one request of a transaction of the script', () => {
+test('ScriptPlan sends an explicit transaction as one request', () => {
   const dump = [
     'PRAGMA x',
     'INSERT',
@@ -91,7 +91,7 @@ test('ScriptPlan bounds batches by statements, reads and length', () => {
   assert.deepEqual(sizes(plan([`INSERT ${'x'.repeat(1_000_000)}`, 'INSERT'])), [1, 1]);
 });
 
-test('ScriptPlan refuses a BEGIN or COMMIT without its partner', () => {
+test('ScriptPlan rejects an unmatched BEGIN or COMMIT', () => {
   const refused = (statements: readonly string[], line: number, message: RegExp): void => {
     assert.throws(() => plan(statements), { line, message });
   };

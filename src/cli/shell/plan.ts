@@ -1,9 +1,9 @@
 /**
- * How the statements of a script become requests.
+ * Groups the statements of a script into requests.
  *
- * Statements are sent many at a time, in transactions that nobody asked for: when one fails, none
- * of its batch happened, the ones before it are sent again, and the run has stopped at the first
- * error exactly. So nothing may share a batch that means something else inside a transaction.
+ * Statements are sent in batches, each an implicit transaction. If a statement fails, the batch
+ * rolls back and the statements before it are sent again, so the script stops exactly at the first
+ * error. Statements that behave differently inside a transaction are therefore never batched.
  */
 
 /** A statement and the line it begins on, counted from 1. */
@@ -14,18 +14,18 @@ export interface PlacedStatement {
 
 /** One request to make. */
 export type PlannedRequest =
-  /** Statements that stand by themselves and are sent together for speed. */
+  /** Independent statements that are sent together for speed. */
   | { readonly kind: 'batch'; readonly statements: readonly PlacedStatement[] }
   /** A statement that must not be inside a transaction. */
   | { readonly kind: 'alone'; readonly statement: PlacedStatement }
-  /** What the script itself put between BEGIN and COMMIT. */
+  /** The statements between an explicit BEGIN and COMMIT. */
   | {
       readonly kind: 'transaction';
       readonly begin: PlacedStatement;
       readonly statements: readonly PlacedStatement[];
     };
 
-/** A script that cannot be run as it is, and where. */
+/** An error in a script, with its line number. */
 export class ScriptError extends Error {
   override readonly name = 'ScriptError';
   readonly line: number;
@@ -36,21 +36,21 @@ export class ScriptError extends Error {
   }
 }
 
-/** What a statement means for the plan. */
+/** The category of a statement, which determines how it is batched. */
 export type StatementRole = 'write' | 'read' | 'alone' | 'begin' | 'commit' | 'rollback';
 
-/** The cost of a request vanishes in so many, and progress still shows. */
+/** Batch size: large enough to amortize the request overhead, small enough to show progress. */
 const STATEMENTS_MAX = 500;
-/** UTF-16 units of SQL in one batch. */
+/** Maximum length of the SQL in one batch, in UTF-16 code units. */
 const LENGTH_MAX = 256 * 1024;
-/** Rows come back in one answer, so fewer reads share a request. */
+/** Maximum reads per batch. It is lower because all their rows arrive in one response. */
 const READS_MAX = 50;
 
-/** Statements that mean something else, or nothing, inside a transaction. */
+/** Statements that behave differently, or do not work, inside a transaction. */
 const ALONE = new Set(['pragma', 'vacuum', 'attach', 'detach', 'savepoint', 'release']);
 const READS = new Set(['select', 'values', 'explain']);
 
-/** Takes statements in order and gives requests, in order. */
+/** Groups statements into requests, preserving their order. */
 export class ScriptPlan {
   #batch: PlacedStatement[] = [];
   #length = 0;
@@ -58,15 +58,15 @@ export class ScriptPlan {
   #begin: PlacedStatement | null = null;
   #transaction: PlacedStatement[] = [];
 
-  /** The BEGIN that waits for its COMMIT; null outside a transaction. */
+  /** The BEGIN statement of the open transaction; null outside a transaction. */
   get begin(): PlacedStatement | null {
     return this.#begin;
   }
 
   /**
-   * Takes the next statement; returns the requests that are now due.
+   * Adds the next statement, and returns the requests that are ready to send.
    *
-   * @throws {ScriptError} when a BEGIN or COMMIT has no partner
+   * @throws {ScriptError} for a nested BEGIN, or a COMMIT or ROLLBACK without BEGIN
    */
   add(statement: PlacedStatement): readonly PlannedRequest[] {
     const role = roleOf(statement.sql);
@@ -86,7 +86,7 @@ export class ScriptPlan {
     }
   }
 
-  /** The requests that are due although more could still join them. */
+  /** Returns the pending batch as a request, even if it is not full. */
   flush(): readonly PlannedRequest[] {
     if (this.#batch.length === 0) return [];
     const statements = this.#batch;
@@ -96,7 +96,7 @@ export class ScriptPlan {
     return [{ kind: 'batch', statements }];
   }
 
-  /** Forgets a transaction that was begun; nothing of it was sent. */
+  /** Discards the open transaction. None of its statements have been sent. */
   abandon(): void {
     this.#begin = null;
     this.#transaction = [];
@@ -151,7 +151,7 @@ export class ScriptPlan {
   }
 }
 
-/** What a statement, without white space or comments before it, means for the plan. */
+/** Classifies a statement. `sql` must not start with white space or a comment. */
 export function roleOf(sql: string): StatementRole {
   const word = /^[A-Za-z]+/.exec(sql);
   const first = word?.[0].toLowerCase() ?? '';
@@ -168,7 +168,7 @@ export function roleOf(sql: string): StatementRole {
 const TOKENS = /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|--.*|\/\*[^]*?\*\/|[()]|[a-z_]\w*/gi;
 const VERBS = /^(?:select|values|insert|replace|update|delete)$/i;
 
-/** What a statement does with the tables that its WITH defines; empty when it does not say. */
+/** Returns the main verb after a WITH clause, such as `select`; empty if there is none. */
 function verbAfterWith(sql: string): string {
   let depth = 0;
   for (const [token] of sql.matchAll(TOKENS)) {

@@ -7,7 +7,7 @@ import { complete, type Completion } from './complete.ts';
 import { openHistory } from './history.ts';
 import type { TypedLines } from './typed-lines.ts';
 
-/** As wide as the prompt: what the statement is in the middle of. */
+/** Continuation prompts, by the kind of construct that is still open. */
 const CONTINUATION = {
   statement: '...> ',
   trigger: 'trigger.> ',
@@ -16,16 +16,16 @@ const CONTINUATION = {
   comment: '/*..> ',
 } as const;
 
-/** Long enough to be noticed. */
+/** Interval between updates of the elapsed time of a running statement. */
 const TICK_MS = 1000;
 
-/** What a terminal is made of. */
+/** Options of the interactive shell. */
 export interface ReplOptions {
   readonly shell: Shell;
   readonly lines: TypedLines;
-  /** Without the blank at its end. */
+  /** Returns the prompt, without the trailing space. */
   readonly prompt: () => string;
-  /** Says what went wrong; the shell goes on. */
+  /** Reports an error. The shell continues afterwards. */
   readonly onError: (error: unknown) => void;
 }
 
@@ -38,7 +38,7 @@ export class Repl {
   readonly #typed: string[] = [];
   /** Lines that came while a statement was running. */
   readonly #waiting: string[] = [];
-  /** Stops what is running; null: nothing is. */
+  /** Cancels the running statement or command; null when idle. */
   #running: AbortController | null = null;
   #isClosed = false;
   readonly #done = Promise.withResolvers<void>();
@@ -65,18 +65,18 @@ export class Repl {
     this.#terminal.on('SIGINT', () => this.#cancel());
     this.#terminal.on('close', () => {
       this.#isClosed = true;
-      // After Ctrl-D, what was typed before it still runs.
+      // Lines typed before Ctrl-D still run.
       if (this.#running === null) this.#done.resolve();
     });
   }
 
-  /** Resolves when the user has left. */
+  /** Resolves when the user exits the shell. */
   async run(): Promise<void> {
     this.#prompt();
     await this.#done.promise;
   }
 
-  /** Never rejects: what goes wrong is said and the shell goes on. */
+  /** Runs the queued lines. Never rejects: errors are reported and the shell continues. */
   async #drain(): Promise<void> {
     if (this.#running !== null) return;
     const { shell, lines, onError } = this.#options;
@@ -87,7 +87,7 @@ export class Repl {
       } catch (error) {
         onError(error);
         if (shell.session.plan.begin !== null) {
-          process.stderr.write('The transaction that was begun is forgotten.\n');
+          process.stderr.write('The open transaction was discarded.\n');
         }
         lines.restart();
       }
@@ -100,28 +100,28 @@ export class Repl {
     else this.#prompt();
   }
 
-  /** Adds a line to the history, with those before it when it ends their statement. */
+  /** Adds a line to the history. The lines of one statement are joined into one entry. */
   #remember(line: string): void {
     const { pending } = this.#options.lines;
     this.#typed.push(line);
-    // On one line, a comment would have no end, and a string another content.
+    // Joining lines would extend a `--` comment or change the content of a multi-line string.
     const isOpen = pending === 'string' || pending === 'name' || pending === 'comment';
     if (isOpen || line.includes('--')) this.#forget();
     else if (pending === null) this.#history.add(this.#typed.splice(0));
   }
 
-  /** What was typed so far stays in the history as it is, line by line. */
+  /** Adds the pending lines to the history as separate entries. */
   #forget(): void {
     for (const line of this.#typed.splice(0)) this.#history.add([line]);
   }
 
-  /** Runs a line; when that takes long, shows for how long it does. */
+  /** Runs a line, and shows the elapsed time if it is slow. */
   async #watch(line: string, signal: AbortSignal): Promise<void> {
     const { shell, lines } = this.#options;
     const { session } = shell;
     const progress = new Progress(process.stderr, null);
     const startedMs = performance.now();
-    // Commands show how far they are themselves.
+    // Dot commands show their own progress.
     const isCommand = lines.pending === null && line.trimStart().startsWith('.');
     const tick = (): void => {
       const seconds = Math.round((performance.now() - startedMs) / 1000);
@@ -140,7 +140,7 @@ export class Repl {
     }
   }
 
-  /** Ctrl-C: stops what is running; otherwise the line and its statement never were. */
+  /** Handles Ctrl-C: cancels the running statement, or discards the unfinished input. */
   #cancel(): void {
     this.#options.shell.session.output.progress?.clear();
     process.stdout.write('^C\n');
@@ -149,7 +149,7 @@ export class Repl {
       this.#running.abort(interrupted());
       return;
     }
-    // Emptying the line redraws it, with its prompt: with none, nothing shows.
+    // Clearing the line redraws the prompt, so make the prompt empty first.
     this.#terminal.setPrompt('');
     this.#terminal.write(null, { ctrl: true, name: 'e' });
     this.#terminal.write(null, { ctrl: true, name: 'u' });
@@ -164,7 +164,7 @@ export class Repl {
     this.#terminal.setPrompt(
       pending === null ? start : CONTINUATION[pending].padStart(start.length),
     );
-    // With what was typed meanwhile.
+    // Preserve the cursor position in text that was typed ahead.
     this.#terminal.prompt(true);
   }
 }

@@ -40,7 +40,7 @@ test('formatRows() draws the columns of a table without rows', () => {
   assert.equal(format({ columns: [], rows: [] }, 'table'), '');
 });
 
-test('formatRows() writes CSV that tells NULL from an empty text', () => {
+test('formatRows() writes CSV that distinguishes NULL from an empty string', () => {
   const rows: RowSet = {
     columns: ['a', 'b,c'],
     rows: [
@@ -73,7 +73,7 @@ test('formatRows() writes a line for every value', () => {
   assert.equal(format(rows, 'line'), expected);
 });
 
-test('formatRows() lets no data drive the terminal', () => {
+test('formatRows() escapes terminal control characters', () => {
   const rows: RowSet = { columns: ['a'], rows: [['\x1b[2J\n\t\x9b']] };
   assert.match(format(rows, 'table'), /\\x1b\[2J\\n\\t\\x9b/);
   assert.equal(format(rows, 'line'), 'a = \\x1b[2J\n\t\\x9b\n');

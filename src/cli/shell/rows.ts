@@ -6,20 +6,20 @@ import { displayWidth, pad } from './width.ts';
 /** How rows are printed. */
 export interface RowFormat {
   readonly mode: RowMode;
-  /** Shows the names of the columns; null: where that is usual. */
+  /** Whether to show column names; null uses the default of the mode. */
   readonly headers: boolean | null;
-  /** What stands for NULL; null: what is usual. */
+  /** The text printed for NULL; null uses the default of the mode. */
   readonly nullText: string | null;
-  /** Of the columns, where 0 or none is as wide as needed; a negative one aligns to the right. */
+  /** Column widths. A width of 0 or none fits the content; a negative width aligns right. */
   readonly widths: readonly number[];
-  /** Of the statements of `insert`. */
+  /** The table name used in `insert` mode. */
   readonly table: string;
-  /** BLOBs as arrays of their bytes. */
+  /** Whether to print BLOBs as arrays of bytes. */
   readonly blobArrays: boolean;
   readonly colours: boolean;
 }
 
-/** A format without wishes. */
+/** The default format settings. */
 export const PLAIN: Omit<RowFormat, 'mode'> = {
   headers: null,
   nullText: null,
@@ -57,7 +57,7 @@ export function formatRows(rows: RowSet, format: RowFormat): string {
   }
 }
 
-/** A name as a statement can have it: in quotes where it needs them. */
+/** Formats an SQL identifier, quoting it if it contains special characters. */
 export function nameOf(name: string): string {
   return /^[A-Za-z_]\w*$/.test(name) ? name : `"${name.replaceAll('"', '""')}"`;
 }
@@ -65,7 +65,7 @@ export function nameOf(name: string): string {
 interface Separated extends RowFormat {
   readonly separator: string;
   readonly quote: (text: string) => string;
-  /** Whether names are usual. */
+  /** Whether this mode shows column names by default. */
   readonly names: boolean;
 }
 
@@ -123,16 +123,16 @@ function jsonOf(cell: Cell): string {
   return JSON.stringify(cell instanceof Uint8Array ? plain(cell) : cell);
 }
 
-/** What `EXPLAIN QUERY PLAN` gives: steps, each with the one that it is part of. */
+/** Whether the rows have the columns of an `EXPLAIN QUERY PLAN` result. */
 function isPlan({ columns }: RowSet): boolean {
   return columns.join() === 'id,parent,notused,detail';
 }
 
-/** A plan as the tree that it is. */
+/** Formats a query plan as a tree. */
 function formatPlan({ rows }: RowSet): string {
   const steps = rows.map(([id, parent, , detail = null], at) => ({ id, parent, detail, at }));
   const under = (parent: Cell | undefined, after: number, indent: string): string => {
-    // Steps come after the one that they are part of; other rows may look like a plan.
+    // Children follow their parent. Requiring this avoids cycles in rows that only resemble a plan.
     const parts = steps.filter((step) => step.at > after && step.parent === parent);
     const lines = parts.map(({ id, detail, at }) => {
       const isLast = at === parts.at(-1)?.at;

@@ -4,20 +4,20 @@ import type { Connection, RequestSettings, StatementOutcome } from './connection
 import type { PlacedStatement, PlannedRequest } from './plan.ts';
 import { ScriptError } from './plan.ts';
 
-/** What a runner needs. */
+/** Settings for `Runner`. */
 export interface RunnerSettings {
   readonly connection: Connection;
   readonly settings: () => RequestSettings;
-  /** Hears the outcome of every statement that worked, in order. */
+  /** Called with the outcome of each successful statement, in order. */
   readonly onOutcome: (outcome: StatementOutcome) => void;
-  /** Hears of a statement that failed; throws the error when nothing after it shall run. */
+  /** Called when a statement fails. It can throw the error to stop the script. */
   readonly onFailure: (error: ScriptError) => void;
 }
 
 /** Makes requests one after the other, and stops at the first statement that fails. */
 export class Runner {
   readonly #settings: RunnerSettings;
-  /** Statements that worked. */
+  /** The number of successful statements. */
   statements = 0;
 
   constructor(settings: RunnerSettings) {
@@ -25,10 +25,10 @@ export class Runner {
   }
 
   /**
-   * Runs one request. The error of a statement that failed names its line; everything before it
-   * happened.
+   * Runs one request. If a statement fails, the error has its line number. Earlier statements stay
+   * applied, unless they are in the same explicit transaction.
    *
-   * @throws {ScriptError} when `onFailure` does: then nothing after it has happened
+   * @throws {ScriptError} when `onFailure` throws; later statements are not applied
    */
   async run(request: PlannedRequest): Promise<void> {
     switch (request.kind) {
@@ -57,11 +57,11 @@ export class Runner {
     const outcomes = await this.#request(statements, true);
     const failed = firstFailure(outcomes, statements.length);
     if (failed === null) return this.#show(outcomes);
-    // Nothing of the batch happened. What stands before the failing statement shall.
+    // The whole batch was rolled back. Rerun the statements before the one that failed.
     const sound = statements.slice(0, failed.at);
     if (sound.length > 0) await this.#runAll(sound, true);
     const failing = statements[failed.at] ?? first;
-    // Alone it may work: its failure can come from being in a transaction with its neighbours.
+    // Retry the statement alone: it may have failed only because it was inside a transaction.
     await this.#runAll([failing], false);
     await this.#runBatch(statements.slice(failed.at + 1));
   }
@@ -76,7 +76,7 @@ export class Runner {
     this.#settings.onFailure(
       new ScriptError(
         statements[failed.at]?.line ?? begin.line,
-        `${failed.message}; nothing of the transaction of line ${begin.line} happened`,
+        `${failed.message}; the transaction from line ${begin.line} was rolled back`,
       ),
     );
   }
@@ -123,7 +123,7 @@ function firstFailure(outcomes: readonly StatementOutcome[], expected: number): 
   return { at: outcomes.length, message: 'the cluster gave no result for this statement' };
 }
 
-/** An error of a whole request, at the first line it concerns. */
+/** Converts the failure of a whole request to an error at the line of its first statement. */
 function placed(error: unknown, statements: readonly PlacedStatement[]): ScriptError {
   const first = statements[0]?.line ?? 0;
   const last = statements.at(-1)?.line ?? first;
@@ -132,6 +132,6 @@ function placed(error: unknown, statements: readonly PlacedStatement[]): ScriptE
   const which =
     statements.length === 1
       ? 'this statement may or may not have happened'
-      : `the ${statements.length} statements up to line ${last} happened all or not at all`;
+      : `the ${statements.length} statements up to line ${last} were applied fully or not at all`;
   return new ScriptError(first, `the outcome is unknown: ${which} (${messageOf(error)})`);
 }

@@ -8,9 +8,9 @@ import { PLAIN } from './rows.ts';
 import { runScript } from './script-run.ts';
 import { Session } from './session.ts';
 
-/** A cluster in which every statement works but those that say FAIL. */
+/** A fake cluster that rejects statements containing FAIL. */
 class FakeCluster implements Connection {
-  /** Requests as `tx` or `one` and the statements. */
+  /** The received requests: `tx` (atomic) or `one`, followed by the statements. */
   readonly requests: string[] = [];
   /** Statements that took effect. */
   readonly applied: string[] = [];
@@ -81,7 +81,7 @@ async function run(
   }
 }
 
-test('runScript() sends what can be sent together as one transaction', async () => {
+test('runScript() batches consecutive statements into one transaction', async () => {
   const { cluster, error } = await run('INSERT 1;\nINSERT 2; INSERT 3;\n');
   assert.equal(error, null);
   assert.deepEqual(cluster.requests, ['tx INSERT 1; INSERT 2; INSERT 3;']);
@@ -99,36 +99,36 @@ test('runScript() stops at the first error with everything before it applied', a
   assert.deepEqual(cluster.applied, ['INSERT 1;', 'INSERT 2;']);
 });
 
-test('runScript() goes on after errors when it is to', async () => {
+test('runScript() continues after errors when bail is off', async () => {
   const script = 'INSERT 1;\nFAIL 2;\nINSERT 3;\nBEGIN;\nFAIL 4;\nCOMMIT;\nINSERT 5;\n';
   const { cluster, error, output } = await run(script, new FakeCluster(), false);
   assert.equal(error, null);
-  assert.match(output, /^\[no such thing: FAIL 2;\]\[no such thing: FAIL 4;; nothing of /);
+  assert.match(output, /^\[no such thing: FAIL 2;\]\[no such thing: FAIL 4;; the transaction /);
   assert.deepEqual(cluster.applied, ['INSERT 1;', 'INSERT 3;', 'INSERT 5;']);
 });
 
-test('runScript() gives a statement that fails in company a try alone', async () => {
+test('runScript() retries a statement alone after it fails in a batch', async () => {
   const { cluster, error } = await run('INSERT 1; LONELY 2; INSERT 3;');
   assert.equal(error, null);
   assert.deepEqual(cluster.applied, ['INSERT 1;', 'LONELY 2;', 'INSERT 3;']);
 });
 
-test('runScript() applies nothing of a transaction of the script that fails', async () => {
+test('runScript() rolls back an explicit transaction that fails', async () => {
   const { cluster, error } = await run('INSERT 0;\nBEGIN;\nINSERT 1;\nFAIL 2;\nCOMMIT;\n');
-  const reason = 'no such thing: FAIL 2;; nothing of the transaction of line 2 happened';
+  const reason = 'no such thing: FAIL 2;; the transaction from line 2 was rolled back';
   assert.equal(error, `Cannot run x.sql:4: ${reason}`);
   assert.deepEqual(cluster.applied, ['INSERT 0;']);
 });
 
-test('runScript() says that the outcome is unknown when it is', async () => {
+test('runScript() reports an unknown outcome', async () => {
   const cluster = new FakeCluster();
   const error = new QuorliteError('unknown-outcome', 'the leader was lost');
   cluster.lost = { request: 1, error };
   const batch = await run('\nINSERT 1;\nINSERT 2;', cluster);
   assert.equal(
     batch.error,
-    'Cannot run x.sql:2: the outcome is unknown: the 2 statements up to line 3 happened ' +
-      'all or not at all (the leader was lost)',
+    'Cannot run x.sql:2: the outcome is unknown: the 2 statements up to line 3 were applied ' +
+      'fully or not at all (the leader was lost)',
   );
   assert.equal(cluster.requests.length, 1);
   const single = new FakeCluster();
@@ -142,7 +142,7 @@ test('runScript() prints the rows of statements that read', async () => {
   assert.equal(output, 'c\nSELECT 2;\nc\nSELECT 3;\n');
 });
 
-test('runScript() runs commands between statements, and leaves at .quit', async () => {
+test('runScript() runs commands between statements, and stops at .quit', async () => {
   const script = "INSERT 1;\n.mode csv\nINSERT '\n.not a command\n';\n.quit\nINSERT 3;\n";
   const { cluster, output } = await run(script);
   assert.equal(output, '[.mode csv][.quit]');

@@ -4,10 +4,10 @@ import { ScriptError } from './plan.ts';
 import { ScriptReader } from './script.ts';
 import type { Session } from './session.ts';
 
-/** Whether a script or a shell goes on after a command. */
+/** Whether a script or a shell continues after a command. */
 export type Next = 'go on' | 'quit';
 
-/** Hears how far a script has come. */
+/** Receives progress updates from a running script. */
 export type OnProgress = (done: {
   readonly characters: number;
   readonly statements: number;
@@ -15,7 +15,7 @@ export type OnProgress = (done: {
 
 /** A script to run. */
 export interface Script {
-  /** How messages name it: `chinook.sql`, `stdin`. */
+  /** The name used in error messages, such as `chinook.sql` or `stdin`. */
   readonly name: string;
   readonly source: AsyncIterable<string> | Iterable<string>;
   readonly onProgress: OnProgress;
@@ -27,7 +27,7 @@ export interface Script {
  * Runs a script up to its end, a `.quit`, or its first error.
  *
  * @throws {QuorliteError} `sql`, with the script and the line of the statement that failed;
- *   everything before it happened, nothing after it did
+ *   later statements are not applied
  */
 export async function runScript(session: Session, script: Script): Promise<void> {
   const reader = new ScriptReader();

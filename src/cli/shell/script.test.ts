@@ -32,7 +32,7 @@ test('ScriptReader knows the line that every statement begins on', async () => {
   assert.deepEqual(await collect([SCRIPT]), LINES);
 });
 
-test('ScriptReader gives the same for any cut of the text', async () => {
+test('ScriptReader returns the same statements wherever the input is split', async () => {
   for (let cut = 0; cut <= SCRIPT.length; cut++) {
     assert.deepEqual(await collect([SCRIPT.slice(0, cut), SCRIPT.slice(cut)]), LINES);
   }
@@ -44,7 +44,7 @@ test('ScriptReader keeps carriage returns inside strings', () => {
   assert.equal(statement?.sql, "INSERT INTO a VALUES ('x\r\ny');");
 });
 
-test('linesOf() gives lines with their breaks, and the rest without', async () => {
+test('linesOf() keeps line breaks, and returns a final line that has none', async () => {
   const lines: string[] = [];
   for await (const line of linesOf(['a\nb', 'c\n', '\n', 'd'])) lines.push(line);
   assert.deepEqual(lines, ['a\n', 'bc\n', '\n', 'd']);

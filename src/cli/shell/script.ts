@@ -1,10 +1,10 @@
 import { StatementSplitter } from '../../sql/splitter.ts';
 import type { PlacedStatement } from './plan.ts';
 
-/** Splits a script that arrives in pieces into statements that know their line. */
+/** Splits a script that arrives in chunks into statements with their line numbers. */
 export class ScriptReader {
   readonly #splitter = new StatementSplitter();
-  /** Where the line breaks are that no statement has begun after. */
+  /** Offsets of the line breaks after the start of the last returned statement. */
   #breaks: number[] = [];
   #line = 1;
   #length = 0;
@@ -26,12 +26,12 @@ export class ScriptReader {
     return last === null ? null : { sql: last.text, line: this.#lineAt(last.start) };
   }
 
-  /** What the text so far is in the middle of; null between statements. */
+  /** Returns the construct that is still open, such as a string; null between statements. */
   pending(): ReturnType<StatementSplitter['pending']> {
     return this.#splitter.pending();
   }
 
-  /** Statements come in order, so every line break is passed once. */
+  /** Returns the line number at offset `start`. Offsets must be passed in ascending order. */
   #lineAt(start: number): number {
     let passed = 0;
     while ((this.#breaks[passed] ?? Infinity) < start) passed++;

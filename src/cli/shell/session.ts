@@ -6,23 +6,23 @@ import { type PlacedStatement, type PlannedRequest, roleOf, ScriptPlan } from '.
 import { formatRows, type RowFormat } from './rows.ts';
 import { Runner } from './runner.ts';
 
-/** Somebody who types wonders why nothing happens. */
-const BEGUN = 'COMMIT runs what comes now, as one transaction';
+/** Printed after BEGIN, to explain why the following statements produce no output yet. */
+const BEGUN = 'The following statements run as one transaction when you COMMIT';
 
-/** What can be on or off. */
+/** The on/off settings of a session. */
 export interface Switches {
-  /** A script ends with its first error. */
+  /** A script stops at its first error. */
   bail: boolean;
   /** The rowid of the last INSERT is shown. */
   changes: boolean;
   /** Statements are shown before they run. */
   echo: boolean;
-  /** So are their query plans. */
+  /** The query plan of each statement is shown before it runs. */
   eqp: boolean;
   timer: boolean;
 }
 
-/** What a session is made of. */
+/** Settings for `Session`. */
 export interface SessionSettings {
   readonly connection: Connection;
   readonly output: Output;
@@ -31,20 +31,20 @@ export interface SessionSettings {
   readonly timeoutMs: number;
   /** See `RequestSettings`. */
   readonly stopsWrites: boolean;
-  /** What to say of a statement without rows that changed so many; null: nothing. */
+  /** Formats the "rows affected" message. If null, no such message is printed. */
   readonly describe: ((rowsAffected: number) => string) | null;
-  /** Hears of errors after which a script goes on. */
+  /** Receives errors that do not stop the script. */
   readonly onError: (message: string) => void;
 }
 
-/** What a user of the shell has set, and what is under way. */
+/** The settings and pending statements of a shell session. */
 export class Session {
   level: ReadLevel;
   format: RowFormat;
   timeoutMs: number;
-  /** Stops what is under way. */
+  /** Cancels the request in progress. */
   signal: AbortSignal | null = null;
-  /** A command shows the outcome of many statements in its own way. */
+  /** Suppresses per-statement output, for commands such as `.import` that print a summary. */
   isQuiet = false;
   readonly is: Switches = { bail: true, changes: false, echo: false, eqp: false, timer: false };
   readonly output: Output;
@@ -69,15 +69,15 @@ export class Session {
     });
   }
 
-  /** Statements that worked so far. */
+  /** The number of successful statements so far. */
   get statements(): number {
     return this.#runner.statements;
   }
 
-  /** Takes the next statement of a script; runs what is due. */
+  /** Adds the next statement of a script, and runs any requests that are ready. */
   async add(statement: PlacedStatement): Promise<void> {
     const { echo, eqp } = this.is;
-    // What is shown of a statement stands beside its rows.
+    // Flush first, so that the echo or query plan appears directly above this statement's rows.
     if (echo || eqp) await this.flush();
     if (echo) this.write(`${statement.sql}\n`);
     if (eqp && /^(?:read|write)$/.test(roleOf(statement.sql))) {
@@ -90,7 +90,7 @@ export class Session {
     if (begins && this.#settings.describe !== null) this.write(`${BEGUN}\n`);
   }
 
-  /** Runs what waits for company. */
+  /** Runs the pending batch, even if it is not full. */
   async flush(): Promise<void> {
     await this.#runAll(this.plan.flush());
   }
@@ -100,13 +100,13 @@ export class Session {
     await this.#runAll(this.plan.finish());
   }
 
-  /** Writes rows or an answer. */
+  /** Writes to the current output. */
   write(text: string | Uint8Array): void {
     this.output.write(text);
   }
 
   /**
-   * The rows of one statement for a command.
+   * Runs one query for a dot command and returns its rows.
    *
    * @throws {QuorliteError} when it fails
    */

@@ -50,7 +50,7 @@ async function runTerminal(shell: Shell): Promise<void> {
   process.stdout.write('\n');
 }
 
-/** Runs what was given, or standard input. */
+/** Runs `--command` and `--file`, or standard input if neither is given. */
 async function runAll(
   shell: Shell,
   { command, file, signal }: ShellOptions & { readonly signal: AbortSignal },
@@ -72,7 +72,7 @@ function sayError(message: string): void {
   process.stderr.write(`${styleText('red', 'Error:', { stream: process.stderr })} ${message}\n`);
 }
 
-/** For a terminal, unless its user wants none (https://no-color.org). */
+/** Whether to use colours: only on a terminal, and not with NO_COLOR (https://no-color.org). */
 export function hasColours(): boolean {
   return process.stdout.isTTY && process.stdout.hasColors() && !process.env['NO_COLOR'];
 }

@@ -1,24 +1,24 @@
 import { runDotCommand, type Shell } from './commands/command.ts';
 import { ScriptReader } from './script.ts';
 
-/** Runs lines as they are typed: each statement when it is complete. */
+/** Collects typed lines, and runs each statement as soon as it is complete. */
 export class TypedLines {
   readonly #shell: Shell;
   readonly #endsWithLine: boolean;
   #reader = new ScriptReader();
 
-  /** `endsWithLine`: a statement needs no semicolon, and has one line. */
+  /** With `endsWithLine`, each line ends a statement, even without a semicolon. */
   constructor(shell: Shell, endsWithLine: boolean) {
     this.#shell = shell;
     this.#endsWithLine = endsWithLine;
   }
 
-  /** What the text so far is in the middle of; null between statements. */
+  /** The construct that is still open, such as a string; null between statements. */
   get pending(): ReturnType<ScriptReader['pending']> {
     return this.#reader.pending();
   }
 
-  /** @throws what a command or a statement does; what follows on the line has not run then */
+  /** Runs one line. @throws if a command or statement fails; the rest of the line is skipped */
   async take(line: string): Promise<void> {
     const { session } = this.#shell;
     if (this.pending === null) {
@@ -39,7 +39,7 @@ export class TypedLines {
     await session.flush();
   }
 
-  /** Forgets a statement that is not complete, and a transaction that was begun. */
+  /** Discards the incomplete statement and the open transaction, if any. */
   restart(): void {
     this.#reader = new ScriptReader();
     this.#shell.session.plan.abandon();

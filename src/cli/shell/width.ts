@@ -1,6 +1,6 @@
 /**
- * Columns that text takes on a terminal: 2 for East Asian wide characters and emoji, 0 for what
- * combines with the character before it (Unicode Standard Annex #11, terminal practice).
+ * Measures text in terminal columns: 2 for East Asian wide characters and emoji, 0 for combining
+ * characters (Unicode Standard Annex #11, terminal practice).
  */
 const graphemes = new Intl.Segmenter('en', { granularity: 'grapheme' });
 
@@ -32,13 +32,13 @@ export function displayWidth(text: string): number {
   return width;
 }
 
-/** `text` with spaces after it, or before it, up to `width` columns. */
+/** Pads `text` with spaces to `width` columns. */
 export function pad(text: string, width: number, align: 'left' | 'right'): string {
   const spaces = ' '.repeat(Math.max(0, width - displayWidth(text)));
   return align === 'left' ? text + spaces : spaces + text;
 }
 
-/** As much of `text` as `width` columns have room for; an ellipsis says that there is more. */
+/** Truncates `text` to `width` columns, ending with an ellipsis if it was too long. */
 export function cut(text: string, width: number): string {
   if (displayWidth(text) <= width) return text;
   let shown = '';

@@ -24,7 +24,7 @@ export function addSidecarCommands(program: Command, onExit: (code: number) => v
     program,
     {
       name: 'sidecar-resume',
-      summary: 'Resume a table that a sidecar has stopped.',
+      summary: 'Resume replication of a table that a sidecar has stopped.',
       notes:
         "--keep cluster saves a copy of the local table, and takes the cluster's definition and\n" +
         'rows. --keep local gives all nodes the local definition; if the table was dropped\n' +
@@ -40,14 +40,14 @@ export function addSidecarCommands(program: Command, onExit: (code: number) => v
     program,
     {
       name: 'marmot',
-      summary: 'Run a sidecar by the command line of Marmot.',
+      summary: 'Run a sidecar with the flags of Marmot.',
       usage: '[flags]',
       about:
         '-db-path -node-id -bind -bootstrap -raft-path -shards ' +
         '-bind-pane -replicate -verbose -cleanup',
       notes:
         'Requests to the control pane need the variable AUTH_KEY as their Authorization header.\n' +
-        'Options of quorlite sidecar are variables, such as QUORLITE_CLUSTER_SECRET.\n' +
+        'Set options of quorlite sidecar in the environment, such as QUORLITE_CLUSTER_SECRET.\n' +
         'See docs/sidecar.md.\n',
       run: async (all) => (await import('../marmot/marmot.ts')).marmot(all),
     },

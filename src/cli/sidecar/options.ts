@@ -6,7 +6,7 @@ import { type ServeOptions, serveOptions } from '../serve/options.ts';
 
 const group = 'Sidecar:';
 
-/** `quorlite sidecar`. */
+/** Options of `quorlite sidecar`. */
 export interface SidecarOptions extends ServeOptions {
   readonly db: string | null;
   readonly include: readonly string[];
@@ -17,13 +17,13 @@ export interface SidecarOptions extends ServeOptions {
   readonly cleanup: boolean;
 }
 
-/** `quorlite sidecar-resume`. */
+/** Options of `quorlite sidecar-resume`. */
 export interface ResumeOptions {
   readonly db: string | null;
   readonly keep: Keep | null;
 }
 
-/** Its own options, and all of `serve`. */
+/** Option definitions for `sidecar`, which include all options of `serve`. */
 export const sidecarOptions: OptionTable<SidecarOptions> = {
   db: optional(filePath('file'), { group, about: "the application's SQLite file; required" }),
   include: option(textList('pattern'), {
@@ -38,7 +38,7 @@ export const sidecarOptions: OptionTable<SidecarOptions> = {
   }),
   shards: option(count({ min: 1, max: SHARDS_MAX }), {
     group,
-    about: 'groups over which rows are spread; only with one do transactions arrive whole',
+    about: 'number of replication groups for rows; transactions stay atomic only with 1',
     default: '1',
   }),
   sink: optional(text('url'), {
@@ -47,7 +47,7 @@ export const sidecarOptions: OptionTable<SidecarOptions> = {
   }),
   transactionRows: option(count({ min: 5000, max: 10_000_000 }), {
     group,
-    about: 'larger transactions are applied in parts, so that the write lock is released',
+    about: 'apply transactions with more rows than this in parts, to release the write lock',
     default: '100000',
   }),
   cleanup: option(flag(), {
@@ -62,8 +62,10 @@ export const sidecarOptions: OptionTable<SidecarOptions> = {
   heartbeat: withDefault(serveOptions.heartbeat, '1s'),
 };
 
-/** The table of `sidecar-resume`. */
+/** Option definitions for `sidecar-resume`. */
 export const resumeOptions: OptionTable<ResumeOptions> = {
   db: { ...sidecarOptions.db, group: 'Options:' },
-  keep: optional(oneOf(['cluster', 'local']), { about: 'whose definition stays; required' }),
+  keep: optional(oneOf(['cluster', 'local']), {
+    about: 'which definition of the table to keep; required',
+  }),
 };

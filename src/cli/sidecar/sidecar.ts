@@ -17,7 +17,7 @@ export async function sidecar(options: SidecarOptions): Promise<number> {
   return await runNode({ ...settings, sidecar: sidecarOf(options, logger) }, () => {});
 }
 
-/** Checks and locks the file. @throws {QuorliteError} with what to do */
+/** Creates the sidecar, which checks and locks the file. @throws {QuorliteError} if that fails */
 export function sidecarOf(options: SidecarOptions, logger: Logger): Sidecar {
   const { include, exclude, shards, sink, transactionRows } = options;
   if (options.role === 'witness') {
@@ -30,7 +30,7 @@ export function sidecarOf(options: SidecarOptions, logger: Logger): Sidecar {
   );
 }
 
-/** `--cleanup`. */
+/** Implements `--cleanup`: removes the sidecar's triggers and tables from the file. */
 export async function cleanUpFile(options: SidecarOptions): Promise<number> {
   await cleanUp(pathOf(options));
   console.log(`Removed the sidecar's triggers and tables from ${options.db}`);

@@ -5,19 +5,25 @@ import { addCommand, addGroup, type CommandSpec } from '../command.ts';
 import { type ClusterOptions, clusterOptions } from '../options.ts';
 import { type UserOptions, userOptions } from './options.ts';
 
-const USER = { name: '<name>', about: "the user; '*' is everybody, also without a name" };
-const TOKEN = { name: '<token-name>', about: 'what it is for, such as the name of a server' };
+const USER = {
+  name: '<name>',
+  about: "user name; '*' means all clients, including anonymous ones",
+};
+const TOKEN = {
+  name: '<token-name>',
+  about: 'a label for the token, such as the name of a server',
+};
 
 const COMMON = { notes: '', argument: USER, envPrefix: 'QUORLITE_USER_' } as const;
 
 const RIGHTS_NOTES =
-  '--allow replaces what is allowed in one place: a table, a database, or everywhere. Other\n' +
-  'places stay as they are, but --allow none empties those within, too: all tables of --db.\n';
+  '--allow replaces the permissions in one scope: a table, a database, or the cluster. Other\n' +
+  'scopes are unchanged, but --allow none also clears nested ones, such as the tables of --db.\n';
 
 const LIST: CommandSpec<ClusterOptions> = {
   ...COMMON,
   name: 'list',
-  summary: 'Print all users, and what they may do.',
+  summary: 'Print all users and their permissions.',
   argument: null,
   options: clusterOptions,
   run: async (options) => (await import('./users.ts')).list(options),
@@ -35,15 +41,15 @@ const RIGHTS_COMMANDS: readonly CommandSpec<UserOptions>[] = [
   {
     ...COMMON,
     name: 'add',
-    summary: 'Make a user, and ask for its password.',
-    notes: `From the first user on everybody has to log in. It needs --allow all.\n${RIGHTS_NOTES}`,
+    summary: 'Create a user, prompting for the password.',
+    notes: `Once a user exists, clients must log in. The first needs --allow all.\n${RIGHTS_NOTES}`,
     options: userOptions,
     run: async (options, name) => (await import('./users.ts')).add(options, name ?? ''),
   },
   {
     ...COMMON,
     name: 'set',
-    summary: 'Change what a user may do, or its password, and print what it may do now.',
+    summary: "Change a user's permissions or password, and print the result.",
     notes: RIGHTS_NOTES,
     options: userOptions,
     run: async (options, name) => (await import('./users.ts')).set(options, name ?? ''),
@@ -54,7 +60,7 @@ const TOKEN_COMMANDS: readonly CommandSpec<ClusterOptions>[] = [
   {
     ...COMMON,
     name: 'add',
-    summary: 'Make a token, and print it once.',
+    summary: 'Create a token, and print it once.',
     notes: 'Applications send it instead of a name and a password: Authorization: Bearer TOKEN.\n',
     second: TOKEN,
     options: clusterOptions,
@@ -64,24 +70,24 @@ const TOKEN_COMMANDS: readonly CommandSpec<ClusterOptions>[] = [
   {
     ...COMMON,
     name: 'remove',
-    summary: 'End a token.',
+    summary: 'Revoke a token.',
     second: TOKEN,
     options: clusterOptions,
     run: change((users, name, token) => users.removeToken(name, token)),
   },
 ];
 
-/** Adds `user`, with a command for each thing that can be done. */
+/** Adds `user` and its subcommands. */
 export function addUserCommands(program: Command, onExit: (code: number) => void): void {
-  const user = addGroup(program, 'user', 'Say who may use a cluster, and for what.');
+  const user = addGroup(program, 'user', 'Manage users and their permissions.');
   addCommand(user, LIST, onExit);
   for (const command of RIGHTS_COMMANDS) addCommand(user, command, onExit);
   addCommand(user, REMOVE, onExit);
-  const token = addGroup(user, 'token', 'Make and end tokens of users, for applications.');
+  const token = addGroup(user, 'token', 'Create and revoke access tokens for applications.');
   for (const command of TOKEN_COMMANDS) addCommand(token, command, onExit);
 }
 
-/** Commander has seen to it that there is an argument where one is needed. */
+/** Builds the `run` function of a command. Commander has already checked required arguments. */
 function change(
   use: (users: Users, name: string, token: string) => Promise<void>,
 ): CommandSpec<ClusterOptions>['run'] {

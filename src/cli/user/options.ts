@@ -3,11 +3,11 @@ import { type ClusterOptions, clusterOptions } from '../options.ts';
 import { optional, type OptionTable } from '../options/table.ts';
 import { oneOf, text, textList, type ValueType } from '../options/value.ts';
 
-/** `quorlite user add` and `set`; what is null stays as it is. */
+/** Options of `quorlite user add` and `set`. Null leaves a field unchanged. */
 export interface UserOptions extends ClusterOptions {
-  /** Empty: nothing any more. */
+  /** The permissions to set. An empty list revokes all permissions. */
   readonly allow: readonly Permission[] | null;
-  /** Where that holds; null: everywhere. */
+  /** The database that `allow` applies to; null means all databases. */
   readonly db: string | null;
   readonly tables: readonly string[] | null;
   readonly password: 'ask' | 'none' | null;
@@ -25,17 +25,19 @@ const permissionList: ValueType<readonly Permission[]> = {
   },
 };
 
-/** The table of `user add` and `user set`. */
+/** Option definitions for `user add` and `user set`. */
 export const userOptions: OptionTable<UserOptions> = {
   allow: optional(permissionList, {
-    about: `what it may do: none, or ${PERMISSIONS.join(', ')}`,
+    about: `permissions to grant: none, or ${PERMISSIONS.join(', ')}`,
   }),
-  db: optional(text('name'), { about: 'it may do that with this database; without it with all' }),
-  tables: optional(textList('table'), { about: 'it may do that with these tables of --db only' }),
+  db: optional(text('name'), {
+    about: 'apply --allow to this database only (default: all databases)',
+  }),
+  tables: optional(textList('table'), { about: 'apply --allow only to these tables of --db' }),
   password: optional(
-    // Whoever writes the password itself there does not want to see it again.
+    // Hide the value in errors, in case the user passes the actual password by mistake.
     { ...oneOf(['ask', 'none']), isSecret: true },
-    { about: 'ask for a new one, or read it from standard input; none: it has tokens only' },
+    { about: 'ask: prompt for a password, or read it from stdin; none: allow tokens only' },
   ),
   ...clusterOptions,
 };

@@ -5,7 +5,7 @@ import { describeUser, rightsIn } from './users.ts';
 
 const NOWHERE = { allow: null, db: null, tables: null };
 
-test('rightsIn() changes what is allowed in one place', () => {
+test('rightsIn() changes the permissions of one scope', () => {
   const allow = ['query'] as const;
   const tables = ['city', 'a b'];
   const cases = [
@@ -16,7 +16,7 @@ test('rightsIn() changes what is allowed in one place', () => {
       { allow, db: 'shop', tables },
       { databases: { shop: { tables: { city: ['query'], 'a b': ['query'] } } } },
     ],
-    // Null takes away a field with all that is in it.
+    // Null removes a field and everything nested in it.
     [{ allow: [] }, { perms: null, databases: null }],
     [{ allow: [], db: 'shop' }, { databases: { shop: null } }],
     [
@@ -28,13 +28,13 @@ test('rightsIn() changes what is allowed in one place', () => {
     assert.deepEqual(rightsIn({ ...NOWHERE, ...given }), fields, JSON.stringify(given));
 });
 
-test('rightsIn() refuses a place without rights, and tables without a database', () => {
+test('rightsIn() rejects --db without --allow, and --tables without --db', () => {
   assert.throws(() => rightsIn({ ...NOWHERE, db: 'shop' }), /^.*--db without --allow/);
   const given = { ...NOWHERE, allow: ['query'], tables: ['city'] } as const;
   assert.throws(() => rightsIn(given), /--tables without --db/);
 });
 
-test('describeUser() says where what is allowed, and how the user logs in', () => {
+test('describeUser() lists the login methods and the permissions per scope', () => {
   const user = { username: 'ann', perms: [], databases: {}, hasPassword: false, tokens: [] };
   assert.equal(describeUser(user), 'ann cannot log in\n  nothing is allowed\n');
   const shop = { perms: ['query', 'backup'], tables: { city: ['execute'], town: [] } } as const;
@@ -51,6 +51,6 @@ test('describeUser() says where what is allowed, and how the user logs in', () =
   );
   assert.equal(
     describeUser({ ...user, username: '*', perms: ['ready'] }),
-    '* is everybody, also without a name\n  everywhere: ready\n',
+    '* means all clients, even anonymous ones\n  everywhere: ready\n',
   );
 });

@@ -6,7 +6,7 @@ import type { ClusterOptions } from '../options.ts';
 import { readNewPassword } from '../password.ts';
 import type { UserOptions } from './options.ts';
 
-/** Does something with the users of a cluster: resolves with 0 when it is done. */
+/** Connects to the cluster, calls `use` with its users API, and resolves with exit code 0. */
 export async function withUsers(
   destination: ClusterOptions,
   use: (users: Users) => Promise<void>,
@@ -36,7 +36,7 @@ export function add(options: UserOptions, name: string): Promise<number> {
   });
 }
 
-/** `quorlite user set`: changes what is given, and prints what the user may do now. */
+/** `quorlite user set`: applies the given changes, then prints the user's permissions. */
 export function set(options: UserOptions, name: string): Promise<number> {
   const rights = rightsIn(options);
   return withUsers(options, async (users) => {
@@ -45,15 +45,15 @@ export function set(options: UserOptions, name: string): Promise<number> {
   });
 }
 
-/** `quorlite user token add`: the token alone is on standard output, for scripts. */
+/** `quorlite user token add`: prints only the token to standard output, for use in scripts. */
 export function addToken(options: ClusterOptions, name: string, token: string): Promise<number> {
   return withUsers(options, async (users) => {
     process.stdout.write(`${await users.addToken(name, token)}\n`);
-    process.stderr.write('Keep it: nobody can read it again.\n');
+    process.stderr.write('Save this token: it cannot be shown again.\n');
   });
 }
 
-/** What a user may do, and how it logs in, in lines for people. */
+/** Formats a user's login methods and permissions for display. */
 export function describeUser(user: UserInfo): string {
   const { username, perms, databases, hasPassword, tokens } = user;
   const logins = [...(hasPassword ? ['a password'] : []), ...tokens.map((name) => `token ${name}`)];
@@ -69,25 +69,27 @@ export function describeUser(user: UserInfo): string {
   const lines = rights.map(([where, permissions]) => `${where}: ${permissions.join(', ')}`);
   const who = logins.length === 0 ? 'cannot log in' : `logs in with ${logins.join(', ')}`;
   return [
-    `${username} ${username === EVERYBODY ? 'is everybody, also without a name' : who}`,
+    `${username} ${username === EVERYBODY ? 'means all clients, even anonymous ones' : who}`,
     ...(lines.length === 0 ? ['nothing is allowed'] : lines).map((line) => `  ${line}`),
     '',
   ].join('\n');
 }
 
 /**
- * What `--allow` and its place say; `none` takes away what is allowed within the place, too.
+ * Converts `--allow`, `--db` and `--tables` to a permission update. `--allow none` also revokes
+ * permissions in nested scopes.
  *
- * @throws {QuorliteError} `configuration` when one of them is missing
+ * @throws {QuorliteError} `configuration` for `--tables` without `--db` or `--db` without `--allow`
  */
 export function rightsIn({
   allow,
   db,
   tables,
 }: Pick<UserOptions, 'allow' | 'db' | 'tables'>): UserFields {
-  if (tables !== null && db === null) throw refusal('--tables without --db, where they are');
+  if (tables !== null && db === null)
+    throw refusal('--tables without --db: specify their database');
   if (allow === null) {
-    if (db !== null) throw refusal('--db without --allow, what it may do there');
+    if (db !== null) throw refusal('--db without --allow: specify the permissions');
     return {};
   }
   const perms = allow.length === 0 ? null : allow;

@@ -16,12 +16,12 @@ function node(
   return { id, url: `http://${id}`, hash, error };
 }
 
-test('judge() is content only when every node answers the same', () => {
+test('judge() reports equality only when every node returns the same hash', () => {
   const same = judge({ index: 7, nodes: [node('n1', 'aa'), node('n2', 'aa')] });
   assert.equal(same.equal, true);
   assert.equal(
     same.text,
-    'n1  http://n1  at 7  aa\nn2  http://n2  at 7  aa\nAll nodes hold the same.\n',
+    'n1  http://n1  at 7  aa\nn2  http://n2  at 7  aa\nAll nodes hold the same data.\n',
   );
   assert.equal(judge({ index: 7, nodes: [node('n1', 'aa'), node('n2', 'ab')] }).equal, false);
   assert.equal(judge({ index: 0, nodes: [] }).equal, false);

@@ -2,7 +2,7 @@ import type { Verification } from '../../client/administration.ts';
 import { connectTo } from '../connect.ts';
 import type { VerifyOptions } from '../options.ts';
 
-/** `quorlite verify`: resolves with 0 when all nodes hold the same, 1 when one differs. */
+/** `quorlite verify`: resolves with 0 if all nodes report the same hash, otherwise with 1. */
 export async function verify(options: VerifyOptions, url: string | null): Promise<number> {
   await using port = await connectTo({ ...options, url }, options.db);
   const { timeout: timeoutMs, full } = options;
@@ -11,7 +11,7 @@ export async function verify(options: VerifyOptions, url: string | null): Promis
   return verdict.equal ? 0 : 1;
 }
 
-/** What a comparison means, in words. Every node must have answered, with the same. */
+/** Formats the comparison. `equal` is true only if every node responded with the same hash. */
 export function judge({ index, nodes }: Verification): {
   readonly equal: boolean;
   readonly text: string;
@@ -31,7 +31,7 @@ export function judge({ index, nodes }: Verification): {
 }
 
 function conclusion(equal: boolean, hashes: number, silent: number): string {
-  if (equal) return 'All nodes hold the same.';
+  if (equal) return 'All nodes hold the same data.';
   if (hashes > 1) return 'THE NODES DIFFER.';
   if (silent > 0) return `${silent} of the nodes could not answer; the others are equal.`;
   return 'No node answered.';

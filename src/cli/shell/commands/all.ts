@@ -6,7 +6,7 @@ import { SCHEMA_COMMANDS } from './schema.ts';
 
 const quit: Omit<DotCommand, 'name'> = {
   usage: '',
-  about: 'Leave; so does Ctrl-D',
+  about: 'Exit the shell (or press Ctrl-D)',
   run: (shell) => {
     shell.isOver = true;
   },
@@ -18,18 +18,23 @@ export const COMMANDS: readonly DotCommand[] = [
   ...DISPLAY_COMMANDS,
   ...FILE_COMMANDS,
   ...SCHEMA_COMMANDS,
-  { name: '.help', usage: '[WORD]', about: 'Show all commands, or those with WORD', run: help },
+  {
+    name: '.help',
+    usage: '[WORD]',
+    about: 'Show all commands, or those that mention WORD',
+    run: help,
+  },
   { name: '.quit', ...quit },
   { name: '.exit', ...quit },
 ].toSorted((a, b) => (a.name < b.name ? -1 : 1));
 
-/** Commands of the shells of SQLite and rqlite that mean nothing here. */
+/** Unsupported commands of the SQLite and rqlite shells, each with advice for the user. */
 export const ABSENT: Shell['absent'] = {
-  '.forcewrites': 'every statement already runs where it has to',
-  '.open': '.use goes on with another database, .databases shows them',
+  '.forcewrites': 'statements are routed to the right node automatically',
+  '.open': '.use switches to another database, and .databases lists them',
   '.save': 'use .backup FILE',
-  '.connect': 'start another shell for another cluster; .use is for its databases',
-  '.load': 'nodes load no extensions for clients',
+  '.connect': 'start another shell for another cluster; .use switches databases',
+  '.load': 'clients cannot load extensions',
   '.shell': 'run programs in another terminal',
   '.system': 'run programs in another terminal',
   '.separator': 'use .mode csv, tabs or list',
@@ -44,5 +49,5 @@ function help({ session, commands }: Shell, [word = '']: readonly string[]): voi
   const lines = shown.map(({ name, usage, about }) => {
     return `${`${name} ${usage}`.padEnd(width)}  ${about}\n`;
   });
-  session.write(lines.join('') || `No command has ${word}; .help shows all.\n`);
+  session.write(lines.join('') || `No command matches ${word}; .help shows all.\n`);
 }

@@ -10,7 +10,7 @@ import { FakeShell } from '../fake-shell.suite.ts';
 
 const NODE = { id: 'n1', addr: 'a:2', version: '1', voter: true, reachable: true, leader: true };
 
-/** The documents of a node, in rqlite's form. */
+/** A fake node that serves status responses in rqlite's format. */
 function node({ target }: Seen): FakeAnswer {
   const documents: Readonly<Record<string, unknown>> = {
     '/status': {
@@ -27,7 +27,7 @@ function node({ target }: Seen): FakeAnswer {
   return { body: JSON.stringify(documents[route] ?? {}) };
 }
 
-test('commands about nodes show what a node says', async () => {
+test("status commands print the node's response", async () => {
   await using fake = await FakeShell.start(node);
   assert.equal(await fake.run('.expvar http'), 'http:\n  user_reaps: 1\n');
   assert.equal(await fake.run('.expvar'), 'cmdline:\n  0: a\n  1: b\nhttp:\n  user_reaps: 1\n');
@@ -41,7 +41,7 @@ test('commands about nodes show what a node says', async () => {
   assert.equal(await fake.run('.ready'), 'not ready\n');
 });
 
-test('commands that change the cluster ask for it as rqlite does', async () => {
+test('commands that change the cluster send the same requests as rqlite', async () => {
   await using fake = await FakeShell.start(node);
   const lines = ['.snapshot', '.snapshot 10', '.stepdown', '.stepdown n2', '.remove n2'];
   for (const line of lines) assert.equal(await fake.run(line), '');
@@ -59,7 +59,7 @@ test('commands that change the cluster ask for it as rqlite does', async () => {
   await assert.rejects(fake.run('.snapshot x'), { message: /number of entries/ });
 });
 
-test('.boot and .restore send a file, .sysdump writes what all nodes say', async (t) => {
+test('.boot and .restore send a file, .sysdump saves diagnostics of all nodes', async (t) => {
   const folder = mkdtempSync(path.join(os.tmpdir(), 'quorlite-commands-'));
   t.after(() => rmSync(folder, { recursive: true }));
   const file = path.join(folder, 'a.db');
@@ -75,7 +75,7 @@ test('.boot and .restore send a file, .sysdump writes what all nodes say', async
   assert.match(dump, /\nURL: http:\S+\/readyz\n/);
 });
 
-test("in rqlite's manner, nodes are shown as it does", async () => {
+test("the rqlite-compatible commands print nodes in rqlite's format", async () => {
   await using fake = await FakeShell.start(node, RQLITE_COMMANDS);
   assert.match(await fake.run('.nodes'), /^n1:\n {2}id: n1\n {2}addr: a:2\n/);
   assert.equal(await fake.run('.leader'), await fake.run('.nodes'));

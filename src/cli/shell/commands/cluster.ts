@@ -8,22 +8,22 @@ import { type DotCommand, refusal, type Shell, wholeOf } from './command.ts';
 
 const ASK_MS = 10_000;
 
-/** What `.sysdump` asks every node. */
+/** The endpoints that `.sysdump` requests from every node. */
 const DIAGNOSTICS = ['/status?pretty', '/nodes?pretty&nonvoters', '/readyz', '/debug/vars'];
 
-/** Commands about the nodes. */
+/** Commands that inspect and manage the cluster. */
 export const CLUSTER_COMMANDS: readonly DotCommand[] = [
   {
     name: '.nodes',
     usage: '[all]',
-    about: 'Show the nodes that vote, or all',
+    about: 'Show the voting nodes, or all nodes',
     words: ['all'],
     run: showNodes,
   },
   {
     name: '.leader',
     usage: '',
-    about: 'Show the node that takes writes',
+    about: 'Show the leader',
     run: async ({ session, client }) => {
       const leader = (await client.port.administration.nodes()).find((node) => node.leader);
       const text = leader === undefined ? 'No leader is known.' : `${leader.id} ${leader.url}`;
@@ -33,7 +33,7 @@ export const CLUSTER_COMMANDS: readonly DotCommand[] = [
   {
     name: '.ready',
     usage: '',
-    about: 'Show whether the node can serve',
+    about: 'Show whether the node is ready for requests',
     run: async ({ session, client }) => {
       const outcome = await client.port.ask(null, '/readyz', ASK_MS);
       const isReady = outcome.kind === 'answered' && outcome.status === 200;
@@ -43,7 +43,7 @@ export const CLUSTER_COMMANDS: readonly DotCommand[] = [
   {
     name: '.status',
     usage: '[KEY]',
-    about: 'Show what the node says about itself, or a part, such as store.raft',
+    about: "Show the node's status, or one part of it, such as store.raft",
     run: showDocument('/status'),
   },
   {
@@ -65,7 +65,7 @@ export const CLUSTER_COMMANDS: readonly DotCommand[] = [
   {
     name: '.snapshot',
     usage: '[NUMBER]',
-    about: 'Have the node shorten its log, and keep NUMBER entries of it',
+    about: "Compact the node's log, keeping NUMBER entries",
     run: async ({ client }, [text]) => {
       if (text !== undefined && !/^\d{1,15}$/.test(text)) {
         throw refusal('Cannot run .snapshot: give the number of entries to keep');
@@ -86,7 +86,7 @@ export const CLUSTER_COMMANDS: readonly DotCommand[] = [
   {
     name: '.stepdown',
     usage: '[NODE]',
-    about: 'Hand leadership to NODE, or to the best one',
+    about: 'Transfer leadership to NODE, or to the best candidate',
     run: async ({ client }, [id]) => {
       await client.port.administration.transferLeadership(id ?? null);
     },
@@ -94,7 +94,7 @@ export const CLUSTER_COMMANDS: readonly DotCommand[] = [
   {
     name: '.remove',
     usage: 'NODE',
-    about: 'Take NODE out of the cluster for good',
+    about: 'Remove NODE from the cluster permanently',
     run: async ({ client }, args) => {
       await client.port.administration.remove(wholeOf(args, '.remove', 'a node, by its id'));
     },
@@ -102,7 +102,7 @@ export const CLUSTER_COMMANDS: readonly DotCommand[] = [
   {
     name: '.sysdump',
     usage: 'FILE',
-    about: 'Save what all nodes say about themselves, to look for a fault',
+    about: 'Save diagnostics from all nodes to FILE',
     run: async ({ client: { port } }, args) => {
       const file = wholeOf(args, '.sysdump', 'a file');
       await port.discover();
@@ -127,7 +127,7 @@ async function showNodes({ session, client }: Shell, [which]: readonly string[])
   session.write(formatRows({ columns, rows }, session.format));
 }
 
-/** Shows a document of a node, or the part of it that dots lead to. */
+/** Returns a command that prints the JSON at `target`, or the part selected by a dotted path. */
 function showDocument(target: string): DotCommand['run'] {
   return async ({ session, client }, [path = '']) => {
     let document = await client.port.administration.get(target);

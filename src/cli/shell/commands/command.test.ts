@@ -18,17 +18,17 @@ test('argumentsOf() splits at blanks that are not in quotes', () => {
   ]);
 });
 
-test('as much of a name as no other command begins with is enough', async () => {
+test('a command can be shortened to a unique prefix', async () => {
   await using fake = await FakeShell.start(() => DONE);
   assert.equal(await fake.run('.cons'), 'weak\n');
   await fake.run('.CONSISTENCY strong');
   assert.equal(fake.shell.session.level, 'strong');
   await assert.rejects(fake.run('.t'), {
-    message: /^Cannot run \.t: it can be \.tables, \.timeout/,
+    message: /^Cannot run \.t: it is ambiguous and matches \.tables, \.timeout/,
   });
   await assert.rejects(fake.run('.shcema'), { message: /did you mean \.schema\?$/ });
-  await assert.rejects(fake.run('.'), { message: /\.help lists what there is$/ });
-  await assert.rejects(fake.run('.open x.db'), { message: /^Cannot run \.open: \.use goes on/ });
+  await assert.rejects(fake.run('.'), { message: /\.help lists all commands$/ });
+  await assert.rejects(fake.run('.open x.db'), { message: /^Cannot run \.open: \.use switches/ });
   assert.deepEqual(fake.server.seen, []);
 });
 
@@ -46,7 +46,7 @@ test('.help shows every command once, or those with a word', async () => {
   assert.equal(new Set(names).size, names.length);
   assert.match(
     await fake.run('.help leadership'),
-    /^\.stepdown \[NODE\] {2}Hand leadership[^\n]+\n$/,
+    /^\.stepdown \[NODE\] {2}Transfer leadership[^\n]+\n$/,
   );
 });
 
@@ -99,6 +99,6 @@ test('.import inserts records, and says which line is wrong', async (t) => {
   const message = 'Cannot import: line 3 has 2 fields, and the table 1 columns';
   await assert.rejects(fake.run(`.import ${file} city`), { message });
   writeFileSync(file, 'a\n"1\n');
-  await assert.rejects(fake.run(`.import ${file} city`), { message: /line 2 has a quote without/ });
+  await assert.rejects(fake.run(`.import ${file} city`), { message: /line 2 has a quote that is/ });
   await assert.rejects(fake.run(`.import ${file}`), { message: /FILE TABLE$/ });
 });

@@ -4,31 +4,31 @@ import type { Client } from '../client.ts';
 import type { Next } from '../script-run.ts';
 import type { Session } from '../session.ts';
 
-/** What a shell is made of: a command may use all of it. */
+/** The shell state available to dot commands. */
 export interface Shell {
   readonly session: Session;
   readonly client: Client;
   readonly commands: readonly DotCommand[];
-  /** Commands that mean nothing here, and what to use in their place. */
+  /** Unsupported commands, each with advice on what to use instead. */
   readonly absent: Readonly<Record<string, string>>;
-  /** The user wants to leave. */
+  /** Set when the user has asked to exit. */
   isOver: boolean;
 }
 
 /** A command that begins with a dot. */
 export interface DotCommand {
-  /** With its dot. */
+  /** The name, including the leading dot. */
   readonly name: string;
   /** Its arguments, as the help shows them. */
   readonly usage: string;
   readonly about: string;
-  /** Arguments that the Tab key knows. */
+  /** Arguments offered by tab completion. */
   readonly words?: readonly string[];
   readonly run: (shell: Shell, args: readonly string[]) => Promise<void> | void;
 }
 
 /**
- * Runs a line that begins with a dot. As much of a name as no other command begins with is enough.
+ * Runs a dot command. Its name may be shortened to any unique prefix.
  *
  * @throws {QuorliteError} when there is no such command, or it fails
  */
@@ -49,19 +49,19 @@ function commandOf({ commands, absent }: Shell, word: string): DotCommand {
   if (first !== undefined && meant.length === 1 && word !== '.') return first;
   const names = (meant.length === 0 || word === '.' ? commands : meant).map(({ name }) => name);
   if (meant.length > 0 && word !== '.') {
-    throw refusal(`Cannot run ${word}: it can be ${names.join(', ')}`);
+    throw refusal(`Cannot run ${word}: it is ambiguous and matches ${names.join(', ')}`);
   }
   const close = nearest(word, names);
-  const hint = close === null ? '.help lists what there is' : `did you mean ${close}?`;
+  const hint = close === null ? '.help lists all commands' : `did you mean ${close}?`;
   throw refusal(`Cannot run ${word}: ${hint}`);
 }
 
-/** An error of somebody who types. */
+/** Creates the error for invalid user input. */
 export function refusal(message: string): QuorliteError {
   return new QuorliteError('invalid-request', message);
 }
 
-/** The words of a line; in quotes they can have blanks. A semicolon at its end is a habit. */
+/** Splits a line into words, which may contain spaces if quoted. Ignores a trailing semicolon. */
 export function argumentsOf(line: string): readonly string[] {
   const words = line.replace(/\s*;?\s*$/, '').matchAll(/"((?:[^"\\]|\\.)*)"|'([^']*)'|(\S+)/g);
   return Array.from(words, ([, double, single, bare]) => {
@@ -69,13 +69,13 @@ export function argumentsOf(line: string): readonly string[] {
   });
 }
 
-/** All arguments as one, such as the name of a file with blanks in it. */
+/** Joins the arguments into one, such as a file name with spaces. Throws if there are none. */
 export function wholeOf(args: readonly string[], command: string, what: string): string {
   if (args.length === 0) throw refusal(`Cannot run ${command}: name ${what}`);
   return args.join(' ');
 }
 
-/** One of some words. */
+/** Returns the entry of `words` that matches `word`, ignoring case. Throws if none matches. */
 export function choose<T extends string>(
   command: string,
   word: string | undefined,

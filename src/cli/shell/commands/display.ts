@@ -32,9 +32,9 @@ const SETTINGS: readonly Setting[] = [
   { name: 'width', show: ({ format }) => format.widths.join(' ') || 'auto' },
 ];
 
-/** Commands about what a session shows, and how. */
+/** Commands that control the output and settings of a session. */
 export const DISPLAY_COMMANDS: readonly DotCommand[] = [
-  toggle('bail', 'Show or set whether a script ends with its first error'),
+  toggle('bail', 'Show or set whether a script stops at its first error'),
   toggle('changes', 'Show or set whether the last insert ID is shown after writes'),
   toggle('echo', 'Show or set whether statements are shown before they run'),
   toggle('eqp', 'Show or set whether the query plan of each statement is shown'),
@@ -49,7 +49,7 @@ export const DISPLAY_COMMANDS: readonly DotCommand[] = [
   {
     ...switchOf(
       '.headers',
-      'Set whether the names of columns are shown; auto: where that is usual',
+      'Set whether column names are shown; auto uses the default of the mode',
     ),
     usage: 'on|off|auto',
     run: ({ session }, [word]) => {
@@ -60,7 +60,7 @@ export const DISPLAY_COMMANDS: readonly DotCommand[] = [
   {
     name: '.consistency',
     usage: `[${READ_LEVELS.join('|')}]`,
-    about: 'Show or set how fresh reads are',
+    about: 'Show or set the read consistency level',
     words: READ_LEVELS,
     run: ({ session }, [word]) => {
       if (word === undefined) session.write(`${session.level}\n`);
@@ -80,7 +80,7 @@ export const DISPLAY_COMMANDS: readonly DotCommand[] = [
   {
     name: '.nullvalue',
     usage: '[TEXT]',
-    about: 'Show TEXT in the place of NULL, or what is usual',
+    about: 'Print NULL as TEXT; without TEXT, restore the default',
     run: ({ session }, [text = null]) => {
       change(session, { nullText: text });
     },
@@ -106,7 +106,7 @@ export const DISPLAY_COMMANDS: readonly DotCommand[] = [
   {
     name: '.output',
     usage: '[FILE]',
-    about: 'Send what follows to FILE, or to the terminal',
+    about: 'Send further output to FILE, or to the terminal',
     run: sendTo(false),
   },
   { name: '.once', usage: 'FILE', about: 'Send the next result to FILE', run: sendTo(true) },

@@ -24,7 +24,7 @@ export const FILE_COMMANDS: readonly DotCommand[] = [
   {
     name: '.import',
     usage: '[--skip N] FILE TABLE',
-    about: 'Insert the records of a CSV file into TABLE, which is made when there is none',
+    about: 'Import a CSV file into TABLE, creating the table if needed',
     run: importFile,
   },
   {
@@ -39,7 +39,7 @@ export const FILE_COMMANDS: readonly DotCommand[] = [
   {
     name: '.dump',
     usage: '[TABLE…]',
-    about: 'Show the database, or some tables, as SQL; .once FILE before it saves that',
+    about: 'Print the database, or some tables, as SQL; run .once FILE first to save it',
     run: async (shell, tables) => {
       const { session } = shell;
       const target = new Writable({
@@ -58,7 +58,7 @@ export const FILE_COMMANDS: readonly DotCommand[] = [
   {
     name: '.restore',
     usage: 'FILE',
-    about: 'Load a SQLite file in the place of the database, or execute a dump',
+    about: 'Replace the database with a SQLite file, or execute an SQL dump',
     run: async ({ session, client }, args) => {
       await loadFile(client.port, wholeOf(args, '.restore', 'a file'));
       session.write('Database restored successfully.\n');
@@ -75,7 +75,7 @@ export const FILE_COMMANDS: readonly DotCommand[] = [
   },
 ];
 
-/** Saves the database; Ctrl-C leaves nothing behind. */
+/** Saves the database. Ctrl-C leaves no partial file. */
 export function saveTo(
   { session: { signal }, client }: Shell,
   options: BackupOptions,
@@ -87,13 +87,13 @@ export function saveTo(
 async function importFile({ session }: Shell, args: readonly string[]): Promise<void> {
   const { values, positionals } = parseArgs({
     args: [...args],
-    // SQLite's shell has `--csv` as well, which is what there is here.
+    // `--csv` is accepted for compatibility with SQLite's shell. CSV is the only format.
     options: { skip: { type: 'string', default: '0' }, csv: { type: 'boolean' } },
     allowPositionals: true,
   });
   const [file, table, ...rest] = positionals;
   if (file === undefined || table === undefined || rest.length > 0 || !/^\d+$/.test(values.skip)) {
-    throw refusal('Cannot run .import: it is .import [--skip N] FILE TABLE');
+    throw refusal('Cannot run .import: the syntax is .import [--skip N] FILE TABLE');
   }
   const progress = await Progress.of(file);
   const source = Readable.from(progress.count(piecesOf(file)), { objectMode: false });
@@ -106,7 +106,7 @@ async function importFile({ session }: Shell, args: readonly string[]): Promise<
   }
 }
 
-/** Runs a file, and shows how far it is. */
+/** Runs a script file and shows progress. */
 export async function runFile(shell: Shell, file: string): Promise<Progress> {
   const { session } = shell;
   const progress = await Progress.of(file);
@@ -126,7 +126,7 @@ export async function runFile(shell: Shell, file: string): Promise<Progress> {
   }
 }
 
-/** So many statements, for people. */
+/** Formats a statement count, such as `7 statements`. */
 export function countOf(statements: number): string {
   return statements === 1 ? '1 statement' : `${statements} statements`;
 }

@@ -1,18 +1,18 @@
 import { literal } from '../cell.ts';
 import { type DotCommand, refusal, type Shell, wholeOf } from './command.ts';
 
-/** Names of ours and of SQLite's own do not show. */
+/** An SQL condition that excludes the internal objects of quorlite and SQLite. */
 export const VISIBLE: string =
   String.raw`name NOT LIKE 'sqlite\_%' ESCAPE '\' AND ` +
   String.raw`name NOT LIKE '\_\_quorlite\_%' ESCAPE '\' AND ` +
   String.raw`tbl_name NOT LIKE '\_\_quorlite\_%' ESCAPE '\'`;
 
-/** Commands about what is in a database. */
+/** Commands that show the schema, and list or switch databases. */
 export const SCHEMA_COMMANDS: readonly DotCommand[] = [
   {
     name: '.tables',
     usage: '[PATTERN]',
-    about: 'Show the names of tables and views, such as those LIKE PATTERN',
+    about: 'Show the names of tables and views, optionally only those LIKE PATTERN',
     run: async ({ session }, [pattern]) => {
       const like = pattern === undefined ? '' : ` AND name LIKE ${literal(pattern)}`;
       const { rows } = await session.rowsOf(
@@ -25,7 +25,7 @@ export const SCHEMA_COMMANDS: readonly DotCommand[] = [
   {
     name: '.schema',
     usage: '[TABLE]',
-    about: 'Show the statements that made everything, or a table with its indexes',
+    about: 'Show all CREATE statements, or those of TABLE and its indexes',
     run: async ({ session }, [table]) => {
       const only = table === undefined ? '' : ` AND tbl_name LIKE ${literal(table)}`;
       const { rows } = await session.rowsOf(
@@ -56,7 +56,7 @@ export const SCHEMA_COMMANDS: readonly DotCommand[] = [
       session.write(databases.map(({ name }) => `${name}\n`).join(''));
     },
   },
-  { name: '.use', usage: 'DATABASE', about: 'Go on with another database', run: use },
+  { name: '.use', usage: 'DATABASE', about: 'Switch to another database', run: use },
 ];
 
 async function use({ session, client }: Shell, args: readonly string[]): Promise<void> {
