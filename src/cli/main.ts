@@ -3,7 +3,7 @@
 import { run } from './run.ts';
 
 /** Resolves when the stream is flushed, or its reader has closed the pipe. */
-function taken(stream: NodeJS.WriteStream): Promise<void> {
+function flushed(stream: NodeJS.WriteStream): Promise<void> {
   return new Promise((resolve) => {
     stream.once('error', () => {
       resolve();
@@ -15,5 +15,5 @@ function taken(stream: NodeJS.WriteStream): Promise<void> {
 }
 
 const code = await run(process.argv.slice(2));
-await Promise.all([taken(process.stdout), taken(process.stderr)]);
+await Promise.all([flushed(process.stdout), flushed(process.stderr)]);
 process.exit(code);

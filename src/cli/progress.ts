@@ -53,8 +53,8 @@ export class Progress {
       return;
     }
     const share = this.#bytesTotal === 0 ? 1 : Math.min(1, bytes / this.#bytesTotal);
-    const room = (this.#output.columns ?? 80) - TEXT_WIDTH;
-    const width = Math.max(0, Math.min(BAR_WIDTH_MAX, room));
+    const available = (this.#output.columns ?? 80) - TEXT_WIDTH;
+    const width = Math.max(0, Math.min(BAR_WIDTH_MAX, available));
     const full = Math.round(width * share);
     const bar = `${'#'.repeat(full)}${'.'.repeat(width - full)}`;
     const percent = `${Math.floor(share * 100)}`.padStart(3);

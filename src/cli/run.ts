@@ -19,7 +19,9 @@ export async function run(args: readonly string[]): Promise<number> {
   let code = 0;
   const program = makeProgram((exit) => (code = exit));
   try {
-    await program.parseAsync(args[0] === 'rqlite' ? args.flatMap(apart) : args, { from: 'user' });
+    await program.parseAsync(args[0] === 'rqlite' ? args.flatMap(splitFlag) : args, {
+      from: 'user',
+    });
     return code;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : USAGE;
@@ -29,7 +31,7 @@ export async function run(args: readonly string[]): Promise<number> {
 }
 
 /** Splits `-p=4001` into `-p 4001`, because rqlite's shell accepts both forms. */
-function apart(argument: string): readonly string[] {
+function splitFlag(argument: string): readonly string[] {
   return /^-[A-Za-z]=/.test(argument) ? [argument.slice(0, 2), argument.slice(3)] : [argument];
 }
 

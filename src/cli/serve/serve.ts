@@ -44,7 +44,7 @@ export async function runNode(
   settings: NodeSettings,
   onStarted: (node: StartedNode) => void,
 ): Promise<number> {
-  leaveWithParent();
+  exitWithParent();
   limitNewSpace();
   const stop = stopOnSignals();
   const node = await startNode(settings);
@@ -68,7 +68,7 @@ export async function runNode(
 
 /** Converts the command-line options to node settings. */
 export function settingsOf(options: ServeOptions, logger: Logger): NodeSettings {
-  checkWayIn(options);
+  checkJoinOptions(options);
   return {
     directory: options.data,
     id: options.id,
@@ -131,7 +131,7 @@ function serversOf(options: ServeOptions): Pick<NodeSettings, 'http' | 'grpc'> {
 }
 
 /** Rejects invalid combinations of `--join`, `--discovery` and `--bootstrap-expect`. */
-function checkWayIn({ bootstrapExpect, join, discovery }: ServeOptions): void {
+function checkJoinOptions({ bootstrapExpect, join, discovery }: ServeOptions): void {
   const refuse = (reason: string): never => {
     throw new QuorliteError('configuration', `Cannot use ${reason}`);
   };
@@ -166,7 +166,7 @@ async function stopOnSignals(): Promise<void> {
 }
 
 /** Makes a child of `dev` or `demo` exit with its parent, even if the parent is killed. */
-function leaveWithParent(): void {
+function exitWithParent(): void {
   if ((process.env[SUPERVISED_VARIABLE] ?? '') === '') return;
   process.once('disconnect', killItself);
 }
