@@ -1,27 +1,28 @@
 import { type ChildProcess, fork } from 'node:child_process';
 
-/** A Node process of ours that answers one message at a time. */
+/** A child Node.js process that handles one request at a time. */
 export class Child<Question extends object, Answer> implements AsyncDisposable {
   readonly #process: ChildProcess;
   readonly #name: string;
 
-  /** Starts the program `file`; `name` is for errors. */
+  /** Starts the program `file`. `name` identifies it in error messages. */
   constructor(name: string, file: URL) {
     this.#name = name;
     this.#process = fork(file, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
   }
 
-  /** Its process id; 0 when it could not be started. */
+  /** The child's process id, or 0 if it could not be started. */
   get pid(): number {
     return this.#process.pid ?? 0;
   }
 
-  /** Sends a question and waits for the answer. @throws {Error} when the process ends instead */
+  /** Sends a request and waits for the response. @throws {Error} if the process exits first */
   async ask(question: Question): Promise<Answer> {
     const { promise, resolve, reject } = Promise.withResolvers<Answer>();
     const child = this.#process;
     const onMessage = (answer: unknown): void => resolve(answer as Answer);
-    const onExit = (): void => reject(new Error(`Cannot go on: the ${this.#name} process ended`));
+    const onExit = (): void =>
+      reject(new Error(`Cannot continue: the ${this.#name} process exited`));
     child.once('message', onMessage).once('exit', onExit);
     if (child.exitCode !== null || child.signalCode !== null) onExit();
     else child.send(question);

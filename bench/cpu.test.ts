@@ -8,6 +8,6 @@ test('parseCpuMicroseconds() adds user and system time, whatever the process is 
   assert.equal(parseCpuMicroseconds(stat), 3_000_000);
 });
 
-test('parseCpuMicroseconds() is null when the text is something else', () => {
+test('parseCpuMicroseconds() returns null for malformed input', () => {
   assert.equal(parseCpuMicroseconds('nothing'), null);
 });

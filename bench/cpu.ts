@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 
-/** Linux counts in hundredths of a second here, whatever the kernel's own tick is (USER_HZ). */
+/** /proc counts CPU time in hundredths of a second (USER_HZ), whatever the kernel's tick rate. */
 const MICROSECONDS_PER_TICK = 10_000;
 /** Fields 14 and 15 of proc_pid_stat(5), counted from the one after the name. */
 const USER_FIELD = 11;
 const SYSTEM_FIELD = 12;
 
-/** CPU time a process has used so far, all threads, microseconds; null where there is no /proc. */
+/** Returns the CPU time used by all threads of a process, or null if /proc cannot be read. */
 export function readCpuMicroseconds(pid: number): number | null {
   let text: string;
   try {
@@ -18,9 +18,9 @@ export function readCpuMicroseconds(pid: number): number | null {
   return parseCpuMicroseconds(text);
 }
 
-/** `readCpuMicroseconds` for a text of /proc/PID/stat. */
+/** Returns user plus system time from the content of /proc/PID/stat, or null if malformed. */
 export function parseCpuMicroseconds(stat: string): number | null {
-  // The name of the process stands in parentheses and may hold spaces and parentheses itself.
+  // The process name is in parentheses and may itself contain spaces and parentheses.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   const ticks = Number(fields[USER_FIELD]) + Number(fields[SYSTEM_FIELD]);
   return Number.isNaN(ticks) ? null : ticks * MICROSECONDS_PER_TICK;

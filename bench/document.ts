@@ -2,7 +2,7 @@ import type { Options } from './options.ts';
 import { mediansOf, ratioOf, verdictOf } from './report.ts';
 import type { Outcome, Stage } from './run.ts';
 
-/** Everything a run found as JSON, every sample of it, for those who draw or compare. */
+/** Serializes all samples of a run as JSON, for plotting or comparison. */
 export function toDocument(options: Options, outcome: Outcome): string {
   const { machine, stages, plain, library, transactions, failovers, wrong } = outcome;
   const document = {

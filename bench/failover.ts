@@ -4,22 +4,22 @@ import { type Cluster, findRoles, type ServerNode, urlOf } from './systems/clust
 import { query } from './systems/fixture.ts';
 import { INSERT_BEACON, SELECT_BEACONS } from './workloads/schema.ts';
 
-/** Longer than any election; a survivor that hangs is asked again. */
+/** The write timeout, longer than any election. A write that times out is retried. */
 const WRITE_MS = 2000;
 const RETRY_MS = 5;
 const GIVE_UP_MS = 30_000;
-/** Writes before each kill: the connections of clients are warm, and the leader is at work. */
+/** Writes sent before each kill, to warm up client connections and keep the leader active. */
 const WRITES_BEFORE_KILL = 20;
 
-/** How a cluster took the loss of its leaders. */
+/** The results of repeatedly killing a cluster's leader. */
 export interface Failovers {
-  /** From each kill to the first write that a survivor acknowledged. */
+  /** The time from each kill to the first write acknowledged by a surviving node. */
   readonly outagesMs: readonly number[];
   /** Acknowledged writes that were gone at the end; must be empty. */
   readonly lost: readonly number[];
 }
 
-/** Ids of the writes, so that each can be looked for. */
+/** Tracks the ids of writes, to check later that no acknowledged write was lost. */
 interface Beacons {
   next: number;
   readonly acknowledged: number[];
@@ -49,7 +49,7 @@ export async function measureFailovers(
   return { outagesMs, lost: beacons.acknowledged.filter((id) => !found.has(id)) };
 }
 
-/** When, on the clock of `performance`, a survivor first acknowledged a write. */
+/** Returns the `performance.now()` time at which a surviving node first acknowledged a write. */
 async function firstWriteMs(
   survivors: readonly ServerNode[],
   beacons: Beacons,
@@ -62,7 +62,7 @@ async function firstWriteMs(
       signal.throwIfAborted();
       if (await write(node, beacons)) return;
       if (performance.now() > untilMs) {
-        throw new Error(`Cannot write ${GIVE_UP_MS / 1000} s after the leader was killed`);
+        throw new Error(`No write succeeded within ${GIVE_UP_MS / 1000} s of killing the leader`);
       }
       await pause(RETRY_MS);
     }
@@ -72,7 +72,7 @@ async function firstWriteMs(
     return performance.now();
   } finally {
     over.abort();
-    // A write that is still under way may yet be acknowledged, and is then looked for, too.
+    // Wait for writes in flight: if they are acknowledged, the final check must include them.
     await Promise.allSettled(attempts);
   }
 }
@@ -91,7 +91,7 @@ async function write(node: ServerNode, beacons: Beacons): Promise<boolean> {
     beacons.acknowledged.push(id);
     return true;
   } catch {
-    // Refused, cut off or too slow: not acknowledged. The caller tries again.
+    // The connection failed or timed out, so the write is unacknowledged. The caller retries.
     return false;
   }
 }

@@ -5,15 +5,15 @@ import { medianOf } from './statistics.ts';
 import type { Applications } from './systems/applications.ts';
 import type { LibraryResult } from './systems/library-process.ts';
 
-/** The same inserts at the same leader: from inside its process, and over HTTP. */
+/** Results of the same inserts on the leader, made in-process and over HTTP. */
 export interface LibrarySamples {
   readonly callers: number;
-  /** Our rate over that of HTTP that the product wants at least; null when it promises none. */
+  /** The minimum target for in-process throughput divided by HTTP throughput, or null. */
   readonly ratioMin: number | null;
   readonly rounds: { readonly inside: LibraryResult; readonly httpPerSecond: number }[];
 }
 
-/** Inserts from inside the leader's process, beside those over HTTP. */
+/** Compares inserts made inside the leader's process with inserts over HTTP. */
 export class LibraryComparison {
   readonly samples: readonly LibrarySamples[] = [
     { callers: 1, ratioMin: 1.3, rounds: [] },
@@ -26,7 +26,7 @@ export class LibraryComparison {
     this.#applications = applications;
   }
 
-  /** One round of all rows, after `warmUpMs` of each. */
+  /** Measures each number of callers once, after a warm-up of `warmUpMs`. */
   async measure(load: LoadProcess, { warmUpMs, measureMs }: Timing): Promise<void> {
     const { http: target } = this.#applications;
     for (const { callers, rounds } of this.samples) {
@@ -47,7 +47,7 @@ export class LibraryComparison {
   }
 }
 
-/** Rates of single inserts from inside the leader's process and over HTTP. */
+/** Formats the in-process and HTTP insert rates as a table. */
 export function formatLibrary(samples: readonly LibrarySamples[]): string {
   const head = ['callers', 'inserts/s', 'CPU us', 'over HTTP', 'ratio', 'wanted'];
   const lines = samples.map(({ callers, ratioMin, rounds }) => [

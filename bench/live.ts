@@ -1,4 +1,4 @@
-// node bench/live.ts: what 1,000 live queries cost a node while 64 writers change another table.
+// node bench/live.ts: the CPU cost of 1,000 live queries while 64 writers change another table.
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { Session } from 'node:inspector/promises';
@@ -11,7 +11,7 @@ const QUERIES = 1000;
 const WRITERS = 64;
 const MEASURED_MS = 10_000;
 
-/** Files of which live queries consist; what they call counts as well. */
+/** The files that implement live queries. Time in the functions they call is counted too. */
 const THEIRS = /\/src\/(?:changes\/live|api\/live|db\/changes)\.ts$/;
 
 const directory = mkdtempSync(join(tmpdir(), 'quorlite-live-'));
@@ -43,7 +43,7 @@ try {
   const writes = await write(() => performance.now() >= end);
   const { profile } = await session.post('Profiler.stop');
   const theirs = new Set<number>();
-  // Nodes stand behind those that call them.
+  // The profile lists callers before their callees, so one pass is enough.
   for (const { id, callFrame, children = [] } of profile.nodes) {
     if (THEIRS.test(callFrame.url)) theirs.add(id);
     if (theirs.has(id)) for (const child of children) theirs.add(child);

@@ -2,22 +2,22 @@ import { cpus, loadavg, release, totalmem } from 'node:os';
 
 import { DISK_MS_MIN, measureSyncs } from '../src/cli/bench/syncs.ts';
 
-/** Where figures were made: without it they mean nothing. */
+/** The machine on which the benchmark ran. */
 export interface Machine {
   readonly node: string;
   readonly kernel: string;
   readonly processors: string;
   readonly memoryGib: number;
-  /** One small append and its fdatasync, alone, in the folder of the data. */
+  /** The median time of one small append plus fdatasync in the data directory. */
   readonly syncP50Ms: number;
   readonly syncP99Ms: number;
-  /** Runnable processes over the last minute when the run began: others disturb it. */
+  /** The one-minute load average at the start of the run. Other load distorts the results. */
   readonly load: number;
 }
 
 const GIB = 2 ** 30;
 
-/** Looks at the machine and the disk under `directory`. */
+/** Collects information about the machine, and measures sync latency in `directory`. */
 export function describeMachine(directory: string): Machine {
   const processors = cpus();
   const syncs = measureSyncs(directory);
@@ -32,7 +32,7 @@ export function describeMachine(directory: string): Machine {
   };
 }
 
-/** Lines for the head of the report. */
+/** Formats the machine description for the report header. */
 export function formatMachine(machine: Machine): string {
   const { node, kernel, processors, memoryGib, syncP50Ms, syncP99Ms, load } = machine;
   const lines = [
@@ -40,10 +40,10 @@ export function formatMachine(machine: Machine): string {
     `append + fdatasync: p50 ${syncP50Ms.toFixed(3)} ms, p99 ${syncP99Ms.toFixed(3)} ms`,
   ];
   if (syncP50Ms < DISK_MS_MIN) {
-    lines.push('That is memory, not a disk: name a folder on a disk with --data');
+    lines.push('The data directory seems to be in memory: use --data to choose one on a disk');
   }
   if (load > 0.5) {
-    lines.push(`load average ${load.toFixed(1)} before the start: others disturb this run`);
+    lines.push(`load average ${load.toFixed(1)} at the start: results may be distorted`);
   }
   return lines.join('\n');
 }

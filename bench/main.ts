@@ -1,4 +1,4 @@
-// npm run bench: our cluster beside rqlite's and plain SQLite, in one run. See docs/BENCHMARKS.md.
+// npm run bench: compares quorlite with rqlite and plain SQLite. See docs/BENCHMARKS.md.
 
 import { writeFileSync } from 'node:fs';
 
@@ -13,7 +13,7 @@ import { formatFiles, isTooSlow } from './resqlite.ts';
 import { type Outcome, runBenchmark } from './run.ts';
 import { formatTransactions } from './transactions/comparison.ts';
 
-/** The whole run takes less than this, or something hangs. */
+/** A run that takes longer than this is assumed to hang. */
 const LIMIT_MS = 12 * 60_000;
 const INTERRUPTED = 130;
 const USAGE = 2;
@@ -79,7 +79,7 @@ function print(outcome: Outcome): void {
   if (wrong.length === 0) console.log('\nAll acknowledged rows are there, on every node, once.');
 }
 
-/** Lost or doubled rows are always an error; slowness only when it was asked for. */
+/** Lost or duplicated rows always fail the run. Missed targets fail it only with `--assert`. */
 function exitCode(options: Options, { stages, files, wrong }: Outcome): number {
   if (wrong.length > 0) return 1;
   if (!options.assert) return 0;

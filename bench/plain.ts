@@ -3,7 +3,7 @@ import path from 'node:path';
 import { type Durability, type PlainResult, PlainSqlite } from './systems/sqlite.ts';
 import { isWrite, type Operation, rowsPerRequest, type Workload } from './workloads/workload.ts';
 
-/** What plain SQLite did in all rounds. */
+/** The results of one plain SQLite operation in all rounds. */
 export interface PlainSamples {
   readonly name: string;
   readonly operation: Operation;
@@ -13,7 +13,7 @@ export interface PlainSamples {
 
 const DURABILITIES: readonly Durability[] = ['NORMAL', 'FULL'];
 
-/** The baseline that no server reaches: each operation of some workloads, called directly. */
+/** The baseline: runs each workload's operation directly on SQLite, without a server. */
 export class PlainBaseline implements AsyncDisposable {
   readonly samples: readonly PlainSamples[];
   readonly #sqlite = new PlainSqlite();
@@ -21,7 +21,7 @@ export class PlainBaseline implements AsyncDisposable {
   constructor(workloads: readonly Workload[]) {
     const operations = new Map(workloads.map(({ operation }) => [nameOf(operation), operation]));
     this.samples = [...operations].flatMap(([name, operation]) =>
-      // How commits are synced means nothing to a read.
+      // The sync mode does not affect reads, so they are measured in only one mode.
       (isWrite(operation) ? DURABILITIES : DURABILITIES.slice(0, 1)).map((durability) => ({
         name: isWrite(operation) ? `${name}, ${durability}` : name,
         operation,
@@ -31,7 +31,7 @@ export class PlainBaseline implements AsyncDisposable {
     );
   }
 
-  /** Makes the databases in `directory`. */
+  /** Creates the databases in `directory`. */
   async open(directory: string): Promise<void> {
     for (const durability of DURABILITIES) {
       const file = path.join(directory, `${durability.toLowerCase()}.db`);
@@ -39,14 +39,14 @@ export class PlainBaseline implements AsyncDisposable {
     }
   }
 
-  /** One round of all operations. */
+  /** Measures every operation once. */
   async measure(measureMs: number): Promise<void> {
     for (const { operation, durability, results } of this.samples) {
       results.push(await this.#sqlite.measure(operation, durability, measureMs));
     }
   }
 
-  /** What is wrong with the number of rows; empty when nothing is. */
+  /** Compares the row counts with the rows written. Returns a message for each mismatch. */
   async compareRows(): Promise<readonly string[]> {
     const problems: string[] = [];
     for (const durability of DURABILITIES) {

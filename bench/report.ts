@@ -6,29 +6,29 @@ import type { RowSamples } from './rounds.ts';
 import { median, medianOf } from './statistics.ts';
 import { rowsPerRequest } from './workloads/workload.ts';
 
-/** Ours in a table, and what it is compared with; null when it runs alone. */
+/** The names of the two clusters that a table compares. `rival` is null if there is only one. */
 export interface Pair {
   readonly ours: string;
   readonly rival: string | null;
 }
 
-/** How a row did against what is wanted of it. */
+/** Whether a workload met its throughput target. */
 export type Verdict = 'pass' | 'FAIL' | '';
 
-/** The middle of the rounds of one cluster in one row. */
+/** The medians over all rounds for one cluster and workload. */
 export interface Medians {
-  /** Rows, not requests. */
+  /** Throughput in rows (not requests) per second. */
   readonly perSecond: number | null;
   readonly p50Ms: number | null;
   readonly p99Ms: number | null;
-  /** Per request: the leader, then the followers, first the one that was asked. */
+  /** CPU time per request: the leader, then the follower used by clients, then the rest. */
   readonly cpuMicroseconds: readonly (number | null)[];
   readonly loadMicroseconds: number | null;
-  /** Largest minus smallest throughput, as a part of the middle one. */
+  /** The largest minus the smallest throughput, divided by the median. */
   readonly spread: number | null;
 }
 
-/** Medians of what one cluster did in a row. */
+/** Returns one cluster's medians for a workload. */
 export function mediansOf(row: RowSamples, cluster: string): Medians {
   const results = resultsOf(row, cluster);
   const rates = results.map((result) => perSecond(row, result));
@@ -46,7 +46,7 @@ export function mediansOf(row: RowSamples, cluster: string): Medians {
   };
 }
 
-/** Our throughput over the rival's: the median of the ratios within each round. */
+/** Returns our throughput divided by the other cluster's, as the median over all rounds. */
 export function ratioOf(row: RowSamples, { ours, rival }: Pair): number | null {
   const rate = (round: number, cluster: string | null): number | null => {
     const sample = row.samples.find((each) => each.round === round && each.cluster === cluster);
@@ -59,7 +59,7 @@ export function ratioOf(row: RowSamples, { ours, rival }: Pair): number | null {
   });
 }
 
-/** Whether a row reaches what is wanted; nothing when there is nothing to compare. */
+/** Returns whether a workload met its target, or '' if it has no target or no comparison. */
 export function verdictOf(row: RowSamples, pair: Pair): Verdict {
   const ratio = ratioOf(row, pair);
   const { ratioMin } = row.workload;
@@ -67,7 +67,7 @@ export function verdictOf(row: RowSamples, pair: Pair): Verdict {
   return ratio >= ratioMin ? 'pass' : 'FAIL';
 }
 
-/** The table of rows; `wanted` adds the thresholds. Problems of single samples follow below it. */
+/** Formats the result table, followed by any failed samples. `wanted` adds the targets. */
 export function formatRows(rows: readonly RowSamples[], pair: Pair, wanted: boolean): string {
   const compared = pair.rival !== null;
   const head = ['row', ...clusterHead(pair.ours), 'load us'];
@@ -85,7 +85,7 @@ export function formatRows(rows: readonly RowSamples[], pair: Pair, wanted: bool
   return [formatTable(head, lines), ...problemsOf(rows)].join('\n');
 }
 
-/** What went wrong in rows, a line for each sample. */
+/** Returns one line of text for each failed sample. */
 export function problemsOf(rows: readonly RowSamples[]): readonly string[] {
   return rows.flatMap(({ workload, samples }) =>
     samples
@@ -97,7 +97,7 @@ export function problemsOf(rows: readonly RowSamples[]): readonly string[] {
   );
 }
 
-/** Plain SQLite: calls, not requests. */
+/** Formats the results of plain SQLite as a table. */
 export function formatPlain(samples: readonly PlainSamples[]): string {
   const head = ['operation', 'rows/s', 'p50 us', 'p99 us', 'CPU us'];
   const lines = samples.map(({ name, operation, results }) => {
@@ -117,7 +117,7 @@ export function formatPlain(samples: readonly PlainSamples[]): string {
   return formatTable(head, lines);
 }
 
-/** From `kill -9` of the leader to the next acknowledged write. */
+/** Formats the times from `kill -9` of the leader to the next acknowledged write as a table. */
 export function formatFailovers(failovers: ReadonlyMap<string, Failovers>): string {
   const head = ['kill -9 of the leader', 'kills', 'median ms', 'max ms', 'lost'];
   const lines = [...failovers].map(([name, { outagesMs, lost }]) => [

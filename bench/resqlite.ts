@@ -1,4 +1,4 @@
-/** ReSqlite's benchmark files on three nodes, beside plain SQLite with a sync per statement. */
+/** Runs ReSqlite's benchmark files on three nodes and on plain SQLite (one sync per statement). */
 
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -11,18 +11,18 @@ import { type BatchTarget, openGrpc, openPlain } from './systems/batches.ts';
 import type { Cluster } from './systems/cluster.ts';
 import { startQuorlite } from './systems/quorlite.ts';
 
-/** One file; a sample has the seconds of one round. */
+/** The results for one file. Each sample holds the run times of one round, in seconds. */
 export interface FileSamples {
   readonly name: string;
   readonly statements: number;
-  /** Statements that fail, on both systems. */
+  /** The number of statements that fail on both systems. */
   readonly errors: number;
-  /** The wanted bound of our time divided by SQLite's; null: none. */
+  /** The upper target for our time divided by SQLite's, or null if there is no target. */
   readonly ratioMax: number | null;
   readonly samples: readonly { readonly plain: number; readonly ours: number }[];
 }
 
-/** A benchmark file, and what must be in the database before. */
+/** A benchmark file and the statements that prepare the database for it. */
 export interface BenchmarkFile extends Pick<FileSamples, 'name' | 'ratioMax'> {
   readonly before: readonly string[];
   readonly statements: readonly string[];
@@ -55,7 +55,7 @@ export function readBenchmarkFiles(directory: string): BenchmarkFile[] {
   ];
 }
 
-/** The systems take turns. @throws {Error} when their results of a statement differ */
+/** Runs the files on both systems in turn. @throws {Error} if a statement's results differ */
 export async function measureFiles(
   files: readonly BenchmarkFile[],
   run: Run,
@@ -73,12 +73,12 @@ export async function measureFiles(
   return measured;
 }
 
-/** Whether a file took longer than wanted. */
+/** Whether a file missed its time target. */
 export function isTooSlow(file: FileSamples): boolean {
   return file.ratioMax !== null && ratioOf(file) >= file.ratioMax;
 }
 
-/** The medians as a table. */
+/** Formats the median times as a table. */
 export function formatFiles(files: readonly FileSamples[]): string {
   const rows = files.map((file) => [
     file.name,
@@ -129,7 +129,7 @@ async function send(
   const results: string[] = [];
   const startedMs = performance.now();
   for (let at = 0; at < statements.length; at += BATCH_STATEMENTS) {
-    // Plain SQLite is synchronous, and would not let Ctrl-C through.
+    // Plain SQLite is synchronous, so yield to the event loop to handle Ctrl-C.
     await turn(undefined, { signal });
     results.push(...(await target.run(statements.slice(at, at + BATCH_STATEMENTS))));
   }

@@ -1,6 +1,6 @@
 /**
- * Rounds in which the systems take turns, row by row: what disturbs the machine for a while then
- * disturbs all of them, and the ratio within a round stays true when the figures do not.
+ * In each round, the systems take turns on every workload. Temporary load on the machine then
+ * affects all of them, so the ratios stay valid even when the absolute figures vary.
  */
 import type { Child } from './child.ts';
 import type { LoadJob, LoadReport, LoadResult } from './load/job.ts';
@@ -9,41 +9,41 @@ import { type Cluster, findRoles, targetOf } from './systems/cluster.ts';
 import { type Acknowledged, acknowledge } from './systems/fixture.ts';
 import type { Operation, Role, Workload } from './workloads/workload.ts';
 
-/** A cluster that is measured, and what it acknowledged so far. */
+/** A cluster under test and the number of rows it has acknowledged. */
 export interface Contender {
   readonly cluster: Cluster;
   readonly acknowledged: Acknowledged;
 }
 
-/** One measurement; a row that failed has a reason instead of a result. */
+/** One measurement. If it failed, it has an error message instead of a result. */
 export type Sample = { readonly round: number; readonly cluster: string } & (
   | { readonly result: LoadResult; readonly problem: null }
   | { readonly result: null; readonly problem: string }
 );
 
-/** One row of the table, all rounds of all clusters. */
+/** The samples of one workload (a table row), from all rounds and clusters. */
 export interface RowSamples {
   readonly workload: Workload;
   readonly samples: readonly Sample[];
 }
 
-/** The process that makes the load. */
+/** The load generator process. */
 export type LoadProcess = Child<LoadJob, LoadReport>;
 
-/** What to measure. */
+/** The settings for `measureRounds`. */
 export interface RoundsSettings {
   readonly contenders: readonly Contender[];
   readonly workloads: readonly Workload[];
   readonly timing: Timing;
   readonly load: LoadProcess;
   readonly signal: AbortSignal;
-  /** Called between the rows of a round, with what is measured next. */
+  /** Called with a progress message before each workload. */
   readonly onRow: (text: string) => void;
   /** Called at the end of each round. */
   readonly onRound: () => Promise<void>;
 }
 
-/** Measures every row of every cluster in every round. */
+/** Measures every workload on every cluster in every round. */
 export async function measureRounds(settings: RoundsSettings): Promise<readonly RowSamples[]> {
   const { contenders, workloads, timing, signal } = settings;
   const rows = workloads.map((workload) => ({ workload, samples: new Array<Sample>() }));
@@ -52,7 +52,7 @@ export async function measureRounds(settings: RoundsSettings): Promise<readonly 
     if (round > 0 && performance.now() > untilMs) break;
     for (const { workload, samples } of rows) {
       settings.onRow(`round ${round + 1} of ${timing.rounds}: ${workload.name}`);
-      // Whoever comes second finds caches that the first has filled with its own.
+      // Alternate the order, because the second cluster finds the caches filled by the first.
       for (const contender of round % 2 === 0 ? contenders : contenders.toReversed()) {
         signal.throwIfAborted();
         samples.push(await measureRow(settings, contender, workload, round));
@@ -63,7 +63,7 @@ export async function measureRounds(settings: RoundsSettings): Promise<readonly 
   return rows;
 }
 
-/** What brings each cluster's code and caches to temperature; not measured. */
+/** Unmeasured workloads that warm up each cluster's code and caches. */
 const WARM_UP: readonly Pick<Workload, 'role' | 'clients' | 'operation' | 'rqliteOperation'>[] = [
   atNode('leader', 16, { kind: 'insert' }),
   atNode('leader', 1, { kind: 'insert' }),
@@ -77,8 +77,8 @@ const WARM_UP: readonly Pick<Workload, 'role' | 'clients' | 'operation' | 'rqlit
 ];
 
 /**
- * Does each kind of operation that will be measured for a while, at the same nodes: V8 goes on
- * compiling a server's code for seconds, which took 15 % of its CPU in the first round.
+ * Runs each kind of operation on the nodes where it will be measured. V8 keeps compiling for
+ * several seconds, which without a warm-up took 15 % of a server's CPU in the first round.
  */
 export async function warmUp(settings: RoundsSettings): Promise<void> {
   const { contenders, workloads, signal, onRow } = settings;

@@ -28,14 +28,14 @@ import { makeCertificate } from './systems/tls.ts';
 import { TransactionComparison, type TransactionSamples } from './transactions/comparison.ts';
 import { isWrite, type Workload } from './workloads/workload.ts';
 
-/** One table. */
+/** The results of one benchmark stage, printed as one table. */
 export interface Stage {
   readonly pair: Pair;
   readonly syncDelayMs: number;
   readonly rows: readonly RowSamples[];
 }
 
-/** Everything a run found. */
+/** All results of a benchmark run. */
 export interface Outcome {
   readonly machine: Machine;
   readonly stages: readonly Stage[];
@@ -45,11 +45,11 @@ export interface Outcome {
   readonly files: readonly FileSamples[];
   readonly sidecar: readonly SidecarFigure[];
   readonly failovers: ReadonlyMap<string, Failovers>;
-  /** Rows that are missing or doubled: the figures are worth nothing then. */
+  /** Messages about lost or duplicated rows. If there are any, the results are invalid. */
   readonly wrong: readonly string[];
 }
 
-/** Hears what is done at the moment. */
+/** Receives progress messages. */
 export type Progress = (text: string) => void;
 
 const QUORLITE = 'quorlite';
@@ -57,10 +57,10 @@ const TLS = 'quorlite, TLS';
 const CHANGES = 'quorlite, changes';
 const RQLITE = `rqlite ${RQLITE_VERSION}`;
 const NODES = 3;
-/** Rows are counted with the strictest read there is. */
+/** Rows are counted at the strongest consistency level. */
 const COUNT_LEVEL = 'strong';
 
-/** Runs the benchmark. Whatever happens, all its processes have ended and its files are gone. */
+/** Runs the benchmark. Stops all its processes and removes its files, even on failure. */
 export async function runBenchmark(
   options: Options,
   signal: AbortSignal,
@@ -73,7 +73,7 @@ export async function runBenchmark(
   const load: LoadProcess = resources.use(
     new Child('load', new URL('./load/process.ts', import.meta.url)),
   );
-  // Nobody waits for a measurement that was interrupted.
+  // On interruption, kill the load generator instead of waiting for the current measurement.
   signal.addEventListener('abort', () => void load[Symbol.asyncDispose]());
   const found = { failovers: new Map<string, Failovers>(), wrong: [], warm: new Set<Contender>() };
   const run: Run = { options, signal, progress, load, directory, ...found };
@@ -99,7 +99,7 @@ export async function runBenchmark(
   };
 }
 
-/** What the parts of a run share. */
+/** State shared by all stages of a run. */
 interface Run {
   readonly options: Options;
   readonly signal: AbortSignal;
@@ -108,11 +108,11 @@ interface Run {
   readonly directory: string;
   readonly failovers: Map<string, Failovers>;
   readonly wrong: string[];
-  /** Who has been warmed up and still runs. */
+  /** The running clusters that have already been warmed up. */
   readonly warm: Set<Contender>;
 }
 
-/** Our cluster beside rqlite's and plain SQLite, all rows. */
+/** Runs all selected workloads on quorlite, rqlite and plain SQLite. */
 async function firstStage(
   run: Run,
   rival: Contender | null,
@@ -128,7 +128,7 @@ async function firstStage(
     : null;
   const contenders = [ours, rival].filter((each) => each !== null);
   const onRound = async (): Promise<void> => plain?.measure(timing.plainMs);
-  // What is wanted is in comparison with rqlite.
+  // The targets are relative to rqlite, so they apply only when rqlite is measured.
   const workloads = systems.has('rqlite')
     ? selection.workloads
     : selection.workloads.map((workload) => ({ ...workload, ratioMin: null }));
@@ -145,10 +145,10 @@ async function firstStage(
   return { stage: { pair, syncDelayMs: 0, rows }, plain: plain?.samples ?? [] };
 }
 
-/** Our cluster on a slow disk, the rows that write; null when that was not asked for. */
+/** Runs the write workloads with delayed disk syncs. Returns null if this was not requested. */
 async function delayedStage(run: Run, rival: Contender | null): Promise<Stage | null> {
   const { systems, selection, syncDelayMs, quick } = run.options;
-  // Only writes feel a slow disk; a quick run has no time to see that a follower's do, too.
+  // A slow disk affects only writes. A quick run skips writes through a follower.
   const workloads = selection.workloads.filter(
     ({ operation, role }) => isWrite(operation) && (role === 'leader' || !quick),
   );
@@ -162,7 +162,7 @@ async function delayedStage(run: Run, rival: Contender | null): Promise<Stage | 
   return { pair: { ours: name, rival: rival?.cluster.name ?? null }, syncDelayMs, rows };
 }
 
-/** Inserts from inside the leader's process beside those over HTTP. */
+/** Compares inserts made inside the leader's process with inserts over HTTP. */
 async function compareLibrary(run: Run): Promise<readonly LibrarySamples[]> {
   await using applications = new Applications();
   await applications.open(path.join(run.directory, 'inserts'));
@@ -171,7 +171,7 @@ async function compareLibrary(run: Run): Promise<readonly LibrarySamples[]> {
   return library.samples;
 }
 
-/** Transactions of several requests beside those of dqlite. */
+/** Compares interactive transactions on quorlite and dqlite. */
 async function compareTransactions(run: Run): Promise<readonly TransactionSamples[]> {
   const { directory, options, signal } = run;
   await using applications = new Applications();
@@ -233,7 +233,7 @@ async function keepChanges({ nodes: [node] }: Cluster): Promise<void> {
     method: 'PUT',
     body: '{"changes":true}',
   });
-  if (!answer.ok) throw new Error(`Cannot switch changes on: ${await answer.text()}`);
+  if (!answer.ok) throw new Error(`Cannot enable change capture: ${await answer.text()}`);
 }
 
 async function prepare(run: Run, cluster: Cluster): Promise<Contender> {

@@ -1,4 +1,4 @@
-// The sidecar: what its triggers cost the application, and how fast changes reach other files.
+// Measures the overhead of the sidecar's triggers, and how fast changes reach the other nodes.
 
 import { join } from 'node:path';
 import type { DatabaseSync } from 'node:sqlite';
@@ -17,11 +17,11 @@ const INSERT = 'INSERT INTO item VALUES (?, ?, ?)';
 const TRIGGER_ROUNDS = 21;
 const MEASURED_MS = 10_000;
 
-/** In the first minute V8 still compacts its heaps, and threads of the start end. */
+/** During the first minute, V8 is still compacting its heaps and startup threads are exiting. */
 const SETTLE_MS = 70_000;
 const IDLE_MS = 30_000;
 
-/** What was measured, the figure, and what is wanted. */
+/** The name of a measurement, its result and its target. */
 export type SidecarFigure = readonly [what: string, figure: string, wanted: string];
 
 /** Measures with three sidecars. `quick` loads a tenth of the rows. */
@@ -73,7 +73,7 @@ export async function measureSidecar(
   return figures;
 }
 
-/** Two files take turns. No sidecar runs, so the times are the application's alone. */
+/** Times writes to files with and without triggers, in turn. No sidecar runs meanwhile. */
 async function measureTriggers(directory: string): Promise<SidecarFigure[]> {
   using plain = openApp(join(directory, 'plain.db'));
   using captured = openApp(join(directory, 'captured.db'));
@@ -101,7 +101,7 @@ async function measureTriggers(directory: string): Promise<SidecarFigure[]> {
   });
 }
 
-/** Milliseconds from each commit until another file shows its row. */
+/** Returns the milliseconds from each commit until its row is visible in a peer's file. */
 async function measureDelays(
   { apps: [writer, peer] }: Machines,
   rate: number,
@@ -128,7 +128,7 @@ async function measureDelays(
   return delays;
 }
 
-/** Gives the last id. */
+/** Inserts rows and returns the last id. */
 function insert(
   app: DatabaseSync,
   { transactions, rows }: { readonly transactions: number; readonly rows: number },

@@ -1,4 +1,4 @@
-/** The middle of some values, the mean of the two middle ones when they are even; null of none. */
+/** Returns the median, or null for an empty list. */
 export function median(values: readonly number[]): number | null {
   const sorted = values.toSorted((a, b) => a - b);
   const high = sorted[Math.floor(sorted.length / 2)];
@@ -6,7 +6,7 @@ export function median(values: readonly number[]): number | null {
   return high === undefined || low === undefined ? null : (low + high) / 2;
 }
 
-/** Median of what `read` finds in each, leaving out what is unknown. */
+/** Returns the median of `read(sample)` over all samples, ignoring null and undefined. */
 export function medianOf<T>(
   samples: readonly T[],
   read: (sample: T) => number | null | undefined,

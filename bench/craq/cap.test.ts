@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { ManualClock } from '../../src/base/manual-clock.ts';
 import { Cap } from './cap.ts';
 
-/** Ten seconds at a cap of 1000, with senders that pause after each message. */
+/** Simulates 10 seconds at a cap of 1000 messages/s. Senders pause after each message. */
 function load(pausesMs: Partial<Record<'client' | 'peer', number>>, senders: number) {
   const clock = new ManualClock();
   const cap = new Cap(clock);
@@ -24,7 +24,7 @@ function load(pausesMs: Partial<Record<'client' | 'peer', number>>, senders: num
   return [handled.client, handled.peer, cap.reset(0)].map((count) => Math.round(count / 500) * 500);
 }
 
-test('Cap charges the messages of clients and of peers to one rate', () => {
+test('Cap counts client and peer messages against the same limit', () => {
   assert.deepEqual(load({ client: 1 }, 10), [10_000, 0, 0]);
   assert.deepEqual(load({ peer: 1 }, 10), [0, 10_000, 0]);
   assert.deepEqual(load({ client: 1, peer: 25 }, 10), [6000, 4000, 0]);

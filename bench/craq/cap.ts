@@ -1,23 +1,23 @@
 import type { Clock } from '../../src/base/clock.ts';
 
-/** A node may catch up on this many messages, for example after it waited for a processor. */
+/** The burst of messages a node may handle to catch up, for example after waiting for a CPU. */
 const CREDIT = 100;
-/** Messages of peers wait, too, once the node is this many messages ahead of its rate. */
+/** Peer messages are delayed only once the node is this many messages over its rate limit. */
 const DEBT = 150;
 
 /**
- * Limits the messages that a node handles per second. Those of clients and of peers cost the same.
+ * Limits the messages that a node handles per second. Client and peer messages count equally.
  *
- * A node without debt takes all waiting requests in one turn, as a busy event loop does. Messages
- * of peers go first. Both rules favor protocols that need a round trip per batch of reads. Each
- * client waits for its answer, and that limits the queues.
+ * A node within its limit handles all waiting requests at once, as a busy event loop does. Peer
+ * messages have priority. Both rules favor protocols that need a round trip per batch of reads. The
+ * queues are bounded because each client waits for its response.
  */
 export class Cap {
   readonly #clock: Pick<Clock, 'now' | 'after'>;
   readonly #waiting: Record<'client' | 'peer', (() => void)[]> = { client: [], peer: [] };
   readonly #isDue = { client: false, peer: false };
   #costMs = 0;
-  /** The messages so far have used the time up to here. */
+  /** The time until which the messages handled so far keep the node busy. */
   #busyUntilMs = 0;
   #unusedMs = 0;
 
@@ -25,7 +25,7 @@ export class Cap {
     this.#clock = clock;
   }
 
-  /** Sets the rate (0: no limit) and drops the credit. Returns the unused time since last time. */
+  /** Sets the rate (0: no limit) and clears the credit. Returns idle ms since the last reset. */
   reset(perSecond: number): number {
     this.#dropCredit(0);
     if (perSecond === 0) this.#busyUntilMs = this.#clock.now();

@@ -11,12 +11,12 @@ const WRITE_PERCENTS = [0, 5];
 const MIX_PERCENTS = [0, 5, 20, 50];
 const CHAIN_MODES = ['CRAQ', 'tail only'] as const;
 
-/** The rows of a table of reads. */
+/** The combinations of chain length and write percentage in the read throughput tables. */
 export const ROWS: readonly Pick<Run, 'length' | 'writePercent'>[] = WRITE_PERCENTS.flatMap(
   (writePercent) => LENGTHS.map((length) => ({ length, writePercent })),
 );
 
-/** Reads by length and mode, on capped nodes. */
+/** Measures read throughput by chain length and mode, on rate-limited nodes. */
 export const reads: Part = {
   runs: ROWS.flatMap((row) => MODES.map((mode) => ({ ...row, mode, isCapped: true }))),
   report(results) {
@@ -65,7 +65,7 @@ export const reads: Part = {
   },
 };
 
-/** Clean and dirty reads of three nodes, by the share of writes. */
+/** Measures clean and dirty reads on three nodes, for several write percentages. */
 export const mix: Part = {
   runs: MIX_PERCENTS.flatMap((writePercent) => [
     { writePercent },
@@ -137,12 +137,12 @@ export const mix: Part = {
   },
 };
 
-/** The first cell of one of `ROWS`. */
+/** Returns the label of a table row. */
 export function nameOf({ length, writePercent }: (typeof ROWS)[number]): string {
   return `${length} nodes, ${writePercent} % writes`;
 }
 
-/** A share as text. */
+/** Formats a fraction as a percentage. */
 export function percent(share: number): string {
   return `${Math.round(100 * share)} %`;
 }

@@ -9,10 +9,10 @@ const UPDATE = 'UPDATE object SET version = version + 1, value = hex(randomblob(
 const FOUND = Buffer.from('"values":[[');
 const CHANGED = Buffer.from('"rows_affected":1');
 
-/** One connection, with one request at a time. A request resolves with null, or why it failed. */
+/** A connection that sends one request at a time. Each resolves with an error text, or null. */
 export interface Client extends Disposable {
   read(): Promise<string | null>;
-  /** With a version, it is a test-and-set. */
+  /** If `version` is given, the write is a test-and-set. */
   write(version?: number): Promise<string | null>;
 }
 

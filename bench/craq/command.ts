@@ -17,22 +17,22 @@ const PARTS: Readonly<Record<string, Part>> = { reads, mix, uncapped, writes, la
 const NAMES = [...Object.keys(PARTS), 'recovery'];
 const DOCS = path.join(import.meta.dirname, '../../docs');
 const CAP = 200;
-/** Below this, a measurement has too few batches. */
+/** With a lower cap, a measurement contains too few batches of responses. */
 const CAP_MIN = 100;
-/** Below this cap, timers slow down too: heartbeats and leases keep their share of the cap. */
+/** Below this cap, timers are slowed so that heartbeats and leases use the same fraction of it. */
 const REAL_TIME_CAP = 1000;
 
-/** What `craq --help` prints. */
+/** The output of `craq --help`. */
 export const CRAQ_HELP: string = `npm run bench -- craq [options]
 
-  --parts LIST  of ${NAMES.join(', ')} (all)
+  --parts LIST  any of ${NAMES.join(', ')} (all)
   --cap N       messages that a capped node handles per second (${CAP}); below ${REAL_TIME_CAP},
                 its timers are slower in proportion
   --write       replace the tables and plots of these parts in docs/craq.md
   --assert      exit with 1 when a target is missed, or the machine was too busy to tell
 `;
 
-/** The command line, complete. */
+/** The parsed command line, with defaults filled in. */
 export interface CraqOptions {
   readonly parts: readonly string[];
   readonly cap: number;
@@ -40,7 +40,7 @@ export interface CraqOptions {
   readonly assert: boolean;
 }
 
-/** Reads the command line; null when it asks for help. @throws {Error} when it is malformed */
+/** Parses the command line. Returns null for `--help`. @throws {Error} if it is malformed */
 export function parseCraqOptions(args: readonly string[]): CraqOptions | null {
   const flag = { type: 'boolean', default: false } as const;
   const { values } = parseArgs({
@@ -59,11 +59,11 @@ export function parseCraqOptions(args: readonly string[]): CraqOptions | null {
     throw new Error(`Cannot use --parts ${values.parts}: choose from ${NAMES.join(', ')}`);
   const cap = Number(values.cap ?? CAP);
   if (!Number.isInteger(cap) || cap < CAP_MIN)
-    throw new Error(`Cannot use --cap ${values.cap}: give a whole number from ${CAP_MIN} on`);
+    throw new Error(`Cannot use --cap ${values.cap}: expected an integer of at least ${CAP_MIN}`);
   return { ...values, parts, cap };
 }
 
-/** Measures and prints; resolves with the exit code. */
+/** Runs the benchmark, prints the results and returns the exit code. */
 export async function runCraq(options: CraqOptions, signal: AbortSignal): Promise<number> {
   using folder = mkdtempDisposableSync(path.join(tmpdir(), 'quorlite-bench-'));
   process.env['NODE_COMPILE_CACHE'] ??= path.join(folder.path, 'code');

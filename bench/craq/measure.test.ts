@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { Tally } from './measure.ts';
 
-test('Tally finds the rate of answers that come in batches', () => {
+test('Tally computes the rate of responses that arrive in batches', () => {
   const tally = new Tally();
   assert.equal(tally.rate().perSecond, 0);
   for (let at = 0; at < 650; at++) tally.add(0, 9000 + 250 * Math.floor(at / 50));

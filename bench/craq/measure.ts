@@ -7,13 +7,13 @@ import type { Usage } from './node-process.ts';
 import { type Rate, type Run, type Sample, sum } from './run.ts';
 import { ask, itemAt, type Testbed } from './testbed.ts';
 
-/** As many outstanding requests as a client in the paper has. */
+/** Equals the number of outstanding requests per client in the CRAQ paper. */
 const CLIENTS = 50;
 const DIRTYING_WRITERS = 8;
 const WARM_UP_MS = 400;
-/** A node that uses less of its cap has waited for something else. */
+/** A node that uses less than this fraction of its cap was limited by something else. */
 const BUSY_MIN = 0.98;
-/** With more writes, the readers wait for the head, and only that node must reach its cap. */
+/** Above this write percentage, readers wait for the head, so only the head must reach its cap. */
 const READ_BOUND_PERCENT = 5;
 const HUB_FACTOR = 5;
 
@@ -46,7 +46,7 @@ export async function measure(
   const state = { stage: 'warm-up', version: await readVersion(head) };
   await testbed.setCap(cap);
   const loops = clients.map(async ({ reader, writer, writePercent }, client) => {
-    // Each client writes at another point of its cycle.
+    // Start each client at a different offset, so that they do not all write at once.
     for (let count = client; state.stage !== 'over' && failures.length === 0; count++) {
       const isWrite = (count * writePercent) % 100 < writePercent;
       const expected = run.clients === 'test-and-set' ? state.version : undefined;
@@ -86,7 +86,7 @@ export async function measure(
   };
 }
 
-/** The answered requests of one kind. */
+/** Records the completion times and latencies of either reads or writes. */
 export class Tally {
   readonly #timesMs: number[] = [];
   readonly #latencies = new Histogram();
@@ -96,7 +96,7 @@ export class Tally {
     this.#latencies.record(answeredMs - sentMs);
   }
 
-  /** The least-squares slope of the count over time: a batch at either end does not distort it. */
+  /** Computes the rate by least squares, so that a batch at either end does not distort it. */
   rate(): Rate {
     const times = this.#timesMs;
     const meanMs = sum(times, (ms) => ms) / times.length;
@@ -110,7 +110,7 @@ export class Tally {
 }
 
 function reachedCap({ writePercent }: Run, nodes: Sample['nodes']): boolean {
-  // The others wait for a node that spends its cap mainly on their messages.
+  // A node that spends its cap mainly on control messages is the bottleneck for all others.
   const isHub = ({ busy, messages }: Usage): boolean =>
     busy >= BUSY_MIN && messages.control > HUB_FACTOR * messages.read;
   if (nodes.some(isHub)) return true;

@@ -6,7 +6,7 @@ import { itemAt } from './testbed.ts';
 
 const KINDS = ['read', 'write', 'log', 'control'] as const;
 
-/** Reads without a cap, and what the cost model predicts for nodes with a processor each. */
+/** Measures reads without a cap, and predicts the throughput if each node had its own CPU. */
 export const uncapped: Part = {
   runs: [{ writePercent: 100 }, ...ROWS.flatMap((row) => MODES.map((mode) => ({ ...row, mode })))],
   report(results) {
@@ -44,7 +44,7 @@ export const uncapped: Part = {
   },
 };
 
-/** Reads per second at which the busiest node uses one processor, if reads are spread evenly. */
+/** Returns the read rate that saturates one CPU on the busiest node, with reads spread evenly. */
 export function predictReads(
   nodes: readonly Pick<Sample['nodes'][number], 'messages' | 'isReader'>[],
   costs: Messages,
@@ -57,7 +57,10 @@ export function predictReads(
   return (1e6 * reads) / Math.max(...times);
 }
 
-/** Microseconds per message: each from nodes that handle mainly that kind, less the known kinds. */
+/**
+ * Estimates the CPU microseconds per message of each kind. Each estimate uses nodes that handle
+ * mainly that kind, and subtracts the cost of the kinds already estimated.
+ */
 function calibrate(results: Results): Messages {
   const costs = { read: 0, write: 0, log: 0, control: 0 };
   const solve = (kind: keyof Messages, nodes: Sample['nodes']): void => {

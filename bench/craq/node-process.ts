@@ -1,4 +1,4 @@
-// `quorlite serve`, with a cap and counters in front of its HTTP router and behind its transport.
+// Runs `quorlite serve` with a rate limit and counters on HTTP requests and peer messages.
 
 import { run } from '../../src/cli/run.ts';
 import { SystemClock } from '../../src/host/system.ts';
@@ -8,17 +8,17 @@ import { TOPIC } from '../../src/replica/topics.ts';
 import { Router } from '../../src/serve/http/router.ts';
 import { Cap } from './cap.ts';
 
-/** Start with these arguments; or set the cap, and answer with the `Usage` since the last time. */
+/** A command from the parent: start with `args`, or set the cap and report the recent `Usage`. */
 export type Order = { readonly args: readonly string[] } | { readonly cap: number };
 
-/** By kind of message: two from clients, and from peers those that carry the log and the others. */
+/** A number per message kind: client reads and writes, log replication, other peer messages. */
 export type Messages = Record<'read' | 'write' | 'log' | 'control', number>;
 
-/** What a node did in some time. */
+/** A node's message counts and CPU time during one measurement period. */
 export interface Usage {
   readonly messages: Messages;
   readonly cpuMicroseconds: number;
-  /** The share of its cap that it used. */
+  /** The fraction of its rate limit that the node used. */
   readonly busy: number;
 }
 
@@ -38,7 +38,7 @@ TcpTransport.prototype.start = function (events) {
       period.messages[carriesLog(packet) ? 'log' : 'control']++;
       cap.take('peer', () => events.onPacket(from, packet));
     },
-    // These must not overtake packets.
+    // Queue connection events too, so that they stay in order with the packets.
     onConnected: (peer) => cap.take('peer', () => events.onConnected(peer)),
     onDisconnected: (peer) => cap.take('peer', () => events.onDisconnected(peer)),
     admit: (peer) => events.admit(peer),
@@ -46,11 +46,11 @@ TcpTransport.prototype.start = function (events) {
   });
 };
 
-// Standard output is for the tables.
+// Standard output is reserved for the result tables.
 console.log = () => {};
 process.once('disconnect', () => process.kill(process.pid, 'SIGKILL'));
 process.on('message', (order: Order) => {
-  // The node itself answers the first order, once it listens.
+  // No reply is needed to the start command: the node notifies the parent once it listens.
   if ('args' in order) void run(order.args).then((code) => process.exit(code));
   else process.send?.(endPeriod(order.cap));
 });

@@ -1,7 +1,7 @@
-/** A line of a plot. The same name has the same look in all panels. */
+/** A line in a plot. Series with the same name have the same style in all panels. */
 export interface Series {
   readonly name: string;
-  /** One for each x of the panel. */
+  /** One y value for each x value of the panel. */
   readonly values: readonly number[];
 }
 
@@ -10,7 +10,7 @@ export interface Panel {
   readonly title: string;
   readonly xLabel: string;
   readonly xs: readonly number[];
-  /** Missing: each x has a label and a marker. */
+  /** The x values to label. By default, every x value has a label and a marker. */
   readonly ticks?: readonly number[];
   readonly series: readonly Series[];
 }
@@ -24,7 +24,7 @@ const MARGIN = { left: 48, right: 20, top: 34, bottom: 46 };
 const LEGEND_HEIGHT = 32;
 const COLUMNS_MAX = 3;
 
-/** Panels with one legend, as SVG. It has its own background, so it suits light and dark pages. */
+/** Renders panels with a shared legend as SVG. The opaque background also suits dark pages. */
 export function plot(panels: readonly Panel[]): string {
   const names = [...new Set(panels.flatMap(({ series }) => series.map(({ name }) => name)))];
   const columns = Math.min(COLUMNS_MAX, panels.length);

@@ -10,16 +10,16 @@ import { type Panel, plot } from './plot.ts';
 import type { Section } from './run.ts';
 import { type Context, itemAt, Testbed } from './testbed.ts';
 
-/** Outages depend on the timers, so this part has the default ones, and a cap that suits them. */
+/** Outages depend on the timeouts, so this benchmark uses the defaults and a matching cap. */
 const CAP = 400;
 const WARM_UP_REQUESTS = 20;
 const BEFORE_MS = 1000;
 const AFTER_MS = 2000;
 const STEP_MS = 100;
-/** Per node: few, so that a batch is small compared with a step of the timeline. */
+/** Readers per node. Kept low so that a batch of reads takes much less than `STEP_MS`. */
 const READERS = 4;
 const PAUSE_MS = 10;
-/** With fewer writes in the second before the kill, the machine was too busy. */
+/** Fewer writes than this in the second before the kill mean that the machine was overloaded. */
 const WRITES_BEFORE_MIN = 20;
 
 /** Node 0 is the coordinator. */
@@ -34,7 +34,7 @@ const CASES = [
 /** When requests were answered, in milliseconds after the kill. */
 type Timeline = Record<'reads' | 'writes' | 'failedWrites', number[]>;
 
-/** Kills each position of a chain of three, in a cluster of four capped nodes. */
+/** Measures the outage after killing each member of a three-node chain, or its coordinator. */
 export async function recovery(context: Context): Promise<Section> {
   console.error(`${CASES.length} kills on 4 nodes`);
   await using testbed = await Testbed.make(

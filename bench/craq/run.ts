@@ -1,18 +1,18 @@
 import type { Usage } from './node-process.ts';
 
-/** The lengths of the paper's chains. */
+/** The chain lengths measured in the CRAQ paper. */
 export const LENGTHS: readonly number[] = [3, 5, 7];
 
-/** The protocol, and who answers linearizable reads. */
+/** Each mode selects a protocol and the nodes that serve linearizable reads. */
 export const MODES = ['CRAQ', 'tail only', 'Raft, leader', 'Raft, all nodes'] as const;
 
-/** One measurement. */
+/** The parameters of one measurement. */
 export interface Run {
   readonly length: number;
   readonly mode: (typeof MODES)[number];
   /**
-   * `many`: 50 clients per reading node. `one`: one client, at the head. `test-and-set`: the same
-   * with conditional writes. `dirty`: one reader at the head, beside clients that only write.
+   * `many`: 50 clients per reading node. `one`: one client at the head. `test-and-set`: like `one`,
+   * with conditional writes. `dirty`: one reader at the head, plus write-only clients.
    */
   readonly clients: 'many' | 'one' | 'test-and-set' | 'dirty';
   readonly writePercent: number;
@@ -20,7 +20,7 @@ export interface Run {
   readonly syncDelayMs: number;
 }
 
-/** Requests of one kind. */
+/** Throughput and latency of either reads or writes. */
 export interface Rate {
   readonly perSecond: number;
   readonly p50Ms: number;
@@ -36,18 +36,18 @@ export interface Sample {
   readonly nodes: readonly (Usage & { readonly isReader: boolean })[];
   readonly dirtyShare: number;
   readonly questionsPerRead: number;
-  /** The nodes had a cap, but did not reach it: the machine was the limit. */
+  /** True if capped nodes did not reach their cap because the machine was too slow. */
   readonly isDisturbed: boolean;
 }
 
-/** Gives the result of a run. */
+/** Returns the result of a run. */
 export type Results = (run: Partial<Run>) => Sample;
 
-/** What a part of the benchmark found. */
+/** The report for one part of the benchmark. */
 export interface Section {
-  /** Markdown. */
+  /** The report in Markdown. */
   readonly text: string;
-  /** SVG. */
+  /** The plot in SVG format. */
   readonly plot?: string;
   /** Targets that were not met. */
   readonly misses?: readonly string[];
@@ -72,7 +72,7 @@ export function complete(run: Partial<Run>): Run {
   };
 }
 
-/** Adds up a value of each item. */
+/** Returns the sum of `value` over all items. */
 export function sum<T>(items: readonly T[], value: (item: T, index: number) => number): number {
   return items.reduce((total, item, index) => total + value(item, index), 0);
 }

@@ -5,9 +5,9 @@ import { type Context, itemAt, Testbed } from './testbed.ts';
 
 const CAPPED_MS = 3000;
 const UNCAPPED_MS = 1000;
-/** Per node, until its code is compiled. */
+/** Warm-up time per node, to let V8 compile the hot code. */
 const SETTLE_MS = 1000;
-/** Of disturbed measurements, per cluster. */
+/** The number of measurements per cluster that may be repeated because the machine was busy. */
 const REPEATS_MAX = 2;
 
 /** Measures each different run once, with as few clusters as possible. */
@@ -34,8 +34,8 @@ async function* onCluster(runs: readonly Run[], context: Context): AsyncGenerato
   const { syncDelayMs } = itemAt(runs, 0);
   await using testbed = await Testbed.make({ size, syncDelayMs }, context);
   await testbed.start();
-  // The coordinator is the head. So it is neither the tail nor Raft's leader, and takes nothing
-  // from the cap of a baseline that reads at one node.
+  // Make the coordinator the head. Then it is neither the tail nor the Raft leader, and its work
+  // does not count against the cap of the single node that serves reads in those modes.
   let nodes = await testbed.coordinatorFirst();
   await testbed.useChain(nodes);
   const arrange = async (run: Run): Promise<readonly NodeSpec[]> => {
@@ -49,7 +49,7 @@ async function* onCluster(runs: readonly Run[], context: Context): AsyncGenerato
   };
   let repeats = 0;
   for (const stage of [runs.filter((run) => !isRaft(run)), runs.filter(isRaft)]) {
-    // Capped runs come first: they depend least on compiled code.
+    // Capped runs come first because they depend least on JIT warm-up.
     for (const [at, run] of stage
       .toSorted((a, b) => Number(b.isCapped) - Number(a.isCapped))
       .entries()) {

@@ -13,9 +13,9 @@ import type { Order, Usage } from './node-process.ts';
 
 const TIMEOUT_MS = 20_000;
 
-/** What all measurements of a run share. */
+/** Settings shared by all measurements of a run. */
 export interface Context {
-  /** Messages per second and node. */
+  /** The maximum number of messages that each node handles per second. */
   readonly cap: number;
   /** The election timeout and the heartbeat interval, as multiples of their defaults. */
   readonly slowdown: number;
@@ -50,7 +50,7 @@ export class Testbed implements AsyncDisposable {
     return new Testbed(localCluster({ directory, ports, args }), context);
   }
 
-  /** Starts the nodes that do not run, and puts the database on a chain. */
+  /** Starts the stopped nodes and switches the database to chain replication. */
   async start(): Promise<void> {
     const stopped = this.nodes.filter((node) => !this.#running.has(node));
     await Promise.all(
@@ -78,7 +78,7 @@ export class Testbed implements AsyncDisposable {
     return this.nodes.toSorted((a, b) => Number(b.id === id) - Number(a.id === id));
   }
 
-  /** Gives the chain these members, from head to tail. */
+  /** Sets the members of the chain, from head to tail. */
   async useChain(members: readonly NodeSpec[]): Promise<void> {
     const order = members.map(({ id }) => id);
     await this.#db.databases.configure('main', { chain: { order } });
@@ -102,7 +102,7 @@ export class Testbed implements AsyncDisposable {
     );
   }
 
-  /** Sets the cap of the running nodes (0: none). Returns what they did since the last call. */
+  /** Sets the cap of the running nodes (0: none). Returns their usage since the last call. */
   async setCap(cap: number): Promise<ReadonlyMap<NodeSpec, Usage>> {
     const answers = [...this.#running].map(
       async ([node, child]) => [node, await child.ask({ cap })] as const,
@@ -110,7 +110,7 @@ export class Testbed implements AsyncDisposable {
     return new Map(await Promise.all(answers));
   }
 
-  /** kill -9. */
+  /** Kills the node with SIGKILL. */
   async kill(node: NodeSpec): Promise<void> {
     const child = this.#running.get(node);
     this.#running.delete(node);
@@ -129,12 +129,12 @@ export class Testbed implements AsyncDisposable {
   }
 }
 
-/** How to ask a node. */
+/** Returns the URL and timeout for requests to a node. */
 export function ask({ http }: NodeSpec): { readonly url: string; readonly timeoutMs: number } {
   return { url: `http://${http}`, timeoutMs: 5000 };
 }
 
-/** An item that must exist; a negative index counts from the end. */
+/** Like `items.at(index)`, but throws if there is no such item. */
 export function itemAt<T>(items: readonly T[], index: number): T {
   const item = items.at(index);
   if (item === undefined) throw new Error(`There is no item ${index} among ${items.length}`);

@@ -8,7 +8,7 @@ const IN_CHUNKS =
   'HTTP/1.1 503 Service Unavailable\r\nTransfer-Encoding: chunked\r\n\r\n' +
   '3\r\nhel\r\n2\r\nlo\r\n0\r\n\r\n';
 
-test('AnswerReader.push() reads an answer however it is cut', () => {
+test('AnswerReader.push() parses a response split at any position', () => {
   for (const [text, status] of [
     [WITH_LENGTH, 200],
     [IN_CHUNKS, 503],
@@ -27,7 +27,7 @@ test('AnswerReader.push() reads an answer however it is cut', () => {
   }
 });
 
-test('AnswerReader.push() reads one answer after another', () => {
+test('AnswerReader.push() parses consecutive responses', () => {
   const reader = new AnswerReader();
   for (let i = 0; i < 3; i++) {
     assert.equal(reader.push(Buffer.from(WITH_LENGTH))?.body.toString(), 'hello');
@@ -35,10 +35,10 @@ test('AnswerReader.push() reads one answer after another', () => {
   }
 });
 
-test('AnswerReader.push() refuses what is no answer, or more than one', () => {
+test('AnswerReader.push() rejects malformed responses and trailing bytes', () => {
   const push = (text: string): unknown => new AnswerReader().push(Buffer.from(text));
-  assert.throws(() => push(WITH_LENGTH + 'x'), /1 bytes follow an answer/);
-  assert.throws(() => push(IN_CHUNKS + 'x'), /1 bytes follow an answer/);
+  assert.throws(() => push(WITH_LENGTH + 'x'), /1 bytes follow the response/);
+  assert.throws(() => push(IN_CHUNKS + 'x'), /1 bytes follow the response/);
   assert.throws(() => push('SSH-2.0\r\n\r\n'), /Not an HTTP answer/);
   assert.throws(() => push('HTTP/1.1 200 OK\r\n\r\n'), /has no length/);
   assert.throws(

@@ -1,9 +1,9 @@
 /**
- * Just enough HTTP/1.1 to read the answers of a server that keeps connections alive: one answer at
- * a time, with a Content-Length or in chunks. Anything else is an error, not a guess.
+ * A minimal HTTP/1.1 response parser for keep-alive connections. It reads one response at a time,
+ * with a Content-Length or chunked encoding. Anything else is an error.
  */
 
-/** One whole answer; `body` is only valid until the next bytes arrive. */
+/** A complete HTTP response. `body` is valid only until the next bytes arrive. */
 export interface Answer {
   readonly status: number;
   readonly body: Buffer;
@@ -13,19 +13,20 @@ const BLANK_LINE = Buffer.from('\r\n\r\n');
 const LINE_END = Buffer.from('\r\n');
 const CONTENT_LENGTH = /\r\ncontent-length: *(\d+)/i;
 const CHUNKED = /\r\ntransfer-encoding: *chunked/i;
-/** `HTTP/1.1 200` */
+/** The position of the status code in `HTTP/1.1 200`. */
 const STATUS = { start: 9, end: 12 } as const;
-/** No server of ours sends that much before the body. */
+/** None of the benchmarked servers sends headers this large. */
 const HEADER_BYTES_MAX = 64 * 1024;
 
-/** Puts the bytes of one connection together until an answer is whole. */
+/** Buffers the bytes of one connection until a response is complete. */
 export class AnswerReader {
   #pending: Buffer | null = null;
 
   /**
-   * Takes the next bytes, which the caller may overwrite afterwards; null when more must follow.
+   * Adds received bytes and returns the response, or null if it is still incomplete. The caller may
+   * reuse `bytes` afterwards.
    *
-   * @throws {Error} when the bytes are no answer, or more than one
+   * @throws {Error} if the response is malformed or followed by more bytes
    */
   push(bytes: Buffer): Answer | null {
     const all = this.#pending === null ? bytes : Buffer.concat([this.#pending, bytes]);
@@ -78,5 +79,5 @@ function joinChunks(bytes: Buffer, start: number): Buffer | null {
 }
 
 function refuseSurplus(bytes: Buffer, end: number): void {
-  if (bytes.length > end) throw new Error(`${bytes.length - end} bytes follow an answer`);
+  if (bytes.length > end) throw new Error(`${bytes.length - end} bytes follow the response`);
 }

@@ -7,20 +7,20 @@ import type { Answer } from './answer.ts';
 import { Connection } from './connection.ts';
 import type { LoadJob, LoadResult } from './job.ts';
 
-/** A server that answers nothing at all for so long has lost a request. */
+/** If no response arrives for this long, the server is assumed to have lost a request. */
 const SILENCE_MS = 10_000;
 const OK = 200;
 const ERROR_KEY = Buffer.from('"error"');
-/** Enough of a bad answer to see what it was. */
+/** The number of bytes of an unexpected response to quote in the error message. */
 const EXCERPT_BYTES = 200;
-/** Clients begin this far apart in the list of requests, so that they do not ask in step. */
+/** Clients start this far apart in the request list, so that they send different requests. */
 const REQUEST_STRIDE = 61;
 
 /**
- * Runs a job to its end: warms up, measures, and waits for the last answers, so that every request
- * that was sent is either acknowledged or an error.
+ * Runs a job: warms up, measures, and waits for the outstanding responses, so that every request
+ * sent has either been acknowledged or failed.
  *
- * @throws {Error} at the first answer that is not a good one, or when answers stay away
+ * @throws {Error} on the first unexpected response, or if the server stops responding
  */
 export async function runClosedLoop(job: LoadJob): Promise<LoadResult> {
   const loop = new ClosedLoop(job);
@@ -32,7 +32,7 @@ export async function runClosedLoop(job: LoadJob): Promise<LoadResult> {
   }
 }
 
-/** One client: a connection and what it sends. */
+/** A client's connection and its position in the request list. */
 interface Client {
   readonly connection: Connection;
   next: number;
@@ -45,7 +45,7 @@ class ClosedLoop {
   readonly #clients: Client[] = [];
   readonly #failed = Promise.withResolvers<never>();
   readonly #drained = Promise.withResolvers<void>();
-  /** Set while the clock runs. */
+  /** Null outside the measurement period. */
   #latencies: Histogram | null = null;
   #draining = false;
   #busy = 0;
@@ -55,11 +55,11 @@ class ClosedLoop {
   constructor(job: LoadJob) {
     this.#job = job;
     this.#requests = makeRequests(job.operation, job.target);
-    // It may fail while nobody waits for it.
+    // Avoid an unhandled rejection if a failure occurs while the promise is not awaited.
     this.#failed.promise.catch(() => undefined);
   }
 
-  /** Rejects at the first thing that goes wrong. */
+  /** A promise that rejects with the first error. */
   get failure(): Promise<never> {
     return this.#failed.promise;
   }
@@ -96,7 +96,7 @@ class ClosedLoop {
     this.#draining = true;
     await this.#drained.promise;
     const answers = latencies.count;
-    if (answers === 0) throw new Error(`No answer came within ${job.measureMs} ms`);
+    if (answers === 0) throw new Error(`No response arrived within ${job.measureMs} ms`);
     return {
       answers,
       elapsedMs,
@@ -142,7 +142,7 @@ class ClosedLoop {
     let seen = -1;
     this.#watch = setInterval(() => {
       if (this.#acknowledged === seen) {
-        this.#failed.reject(new Error(`No answer came for ${SILENCE_MS / 1000} s`));
+        this.#failed.reject(new Error(`No response arrived for ${SILENCE_MS / 1000} s`));
       }
       seen = this.#acknowledged;
     }, SILENCE_MS);

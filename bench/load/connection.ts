@@ -3,29 +3,29 @@ import { connect as connectTls } from 'node:tls';
 
 import { type Answer, AnswerReader } from './answer.ts';
 
-/** Where a server listens. */
+/** The address of a server. */
 export interface Target {
   readonly host: string;
   readonly port: number;
-  /** The authority of its certificate, in PEM format; missing: it does not use TLS. */
+  /** The CA certificate in PEM format. Omitted if the server does not use TLS. */
   readonly ca?: string;
 }
 
-/** What a connection tells its owner. */
+/** Callbacks that a connection invokes. */
 export interface ConnectionEvents {
-  /** The answer to the last request; its body must not be kept. */
+  /** Receives the response to the last request. The body is valid only during the call. */
   readonly onAnswer: (answer: Answer) => void;
-  /** The connection broke, or answered with something that is not HTTP. */
+  /** Called when the connection fails or the response is not valid HTTP. */
   readonly onFailure: (error: Error) => void;
 }
 
 /**
- * One for all connections of the process: the bytes of a read are dealt with before the next read
- * starts, and a buffer for each of 64 connections would only push each other out of the cache.
+ * Shared by all connections. This is safe because each read is processed before the next starts.
+ * Separate buffers for 64 connections would evict each other from the CPU cache.
  */
 const READ_BUFFER = Buffer.allocUnsafeSlow(256 * 1024);
 
-/** A keep-alive connection without any of `http.Agent`'s machinery: bytes out, answers in. */
+/** A keep-alive HTTP connection on a raw socket, without the overhead of `http.Agent`. */
 export class Connection {
   readonly #socket: Socket;
   readonly #reader = new AnswerReader();
@@ -37,7 +37,7 @@ export class Connection {
     this.#events = events;
   }
 
-  /** Connects. @throws when nobody listens there */
+  /** Connects to `target`. @throws if the connection fails */
   static async open(target: Target, events: ConnectionEvents): Promise<Connection> {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     const options = {
@@ -65,12 +65,12 @@ export class Connection {
     return connection;
   }
 
-  /** Sends one request; the answer must have come before the next one is sent. */
+  /** Sends one request. The caller must wait for the response before sending the next. */
   send(request: Buffer): void {
     this.#socket.write(request);
   }
 
-  /** Closes it; no event follows. */
+  /** Closes the connection. No callbacks are invoked afterwards. */
   close(): void {
     this.#closed = true;
     this.#socket.destroy();

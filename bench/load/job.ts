@@ -1,30 +1,30 @@
 import type { Operation } from '../workloads/workload.ts';
 import type { Target } from './connection.ts';
 
-/** One measurement: some clients, each sending its next request when the last was answered. */
+/** A closed-loop measurement: each client waits for a response before sending its next request. */
 export interface LoadJob {
   readonly target: Target;
   readonly clients: number;
   readonly operation: Operation;
   readonly warmUpMs: number;
   readonly measureMs: number;
-  /** Processes whose CPU time to read at both ends of the measurement. */
+  /** Processes whose CPU time is read at the start and end of the measurement. */
   readonly pids: readonly number[];
 }
 
-/** What was measured. */
+/** The result of a `LoadJob`. */
 export interface LoadResult {
-  /** Answers within the measurement, and how long it took. */
+  /** The number of responses received during the measurement period. */
   readonly answers: number;
   readonly elapsedMs: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
   readonly maxMs: number;
-  /** All good answers, those before and after the measurement too. */
+  /** The number of successful responses, including those outside the measurement period. */
   readonly acknowledged: number;
-  /** CPU time of each of the job's processes per answer; null where it cannot be read. */
+  /** CPU time per response for each process in the job's `pids`, or null if unavailable. */
   readonly cpuMicroseconds: readonly (number | null)[];
-  /** CPU time of the load process itself per answer. */
+  /** CPU time per response of the load generator itself. */
   readonly loadMicroseconds: number;
 }
 

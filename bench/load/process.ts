@@ -1,12 +1,12 @@
 /**
- * The process that makes the load, apart from the one that runs the benchmark: its event loop does
- * nothing else. It takes one job at a time over the channel to its parent and ends with it.
+ * The load generator. It is a separate process so that its event loop does nothing else. It
+ * receives one job at a time from its parent over IPC, and exits when the parent does.
  */
 import { runClosedLoop } from './closed-loop.ts';
 import type { LoadJob, LoadReport } from './job.ts';
 
 process.on('message', (job) => void report(job as LoadJob));
-// Ctrl-C reaches the whole terminal; the parent decides when this process ends.
+// Ctrl-C signals the whole process group. Ignore it, because the parent stops this process.
 process.on('SIGINT', () => undefined);
 
 async function report(job: LoadJob): Promise<void> {

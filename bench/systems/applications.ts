@@ -16,7 +16,7 @@ const NODES = 3;
 const HOST = '127.0.0.1';
 const PROCESS = new URL('./library-process.ts', import.meta.url);
 
-/** Three applications with the database inside, which are one cluster. */
+/** A cluster of three application processes, each of which embeds a node. */
 export class Applications implements AsyncDisposable {
   readonly #applications: readonly Application[] = Array.from(
     { length: NODES },
@@ -25,12 +25,12 @@ export class Applications implements AsyncDisposable {
   #ports: readonly number[] = [];
   #leader = 0;
 
-  /** Where the leader serves HTTP. */
+  /** The leader's HTTP address. */
   get http(): Target {
     return { host: HOST, port: this.#ports[this.#leader] ?? 0 };
   }
 
-  /** Opens the databases in `directory`, and makes the tables. */
+  /** Opens the databases in `directory` and creates the tables. */
   async open(directory: string): Promise<void> {
     this.#ports = await findFreePorts(2 * NODES);
     const addresses = this.#ports.map((port) => `${HOST}:${port}`);
@@ -47,7 +47,7 @@ export class Applications implements AsyncDisposable {
     if (answer.kind === 'ready') this.#leader = Number(answer.leader);
   }
 
-  /** Has callers inside the leader's process repeat an operation. */
+  /** Measures an operation repeated by concurrent callers inside the leader's process. */
   async measure(
     operation: LibraryOperation,
     callers: number,

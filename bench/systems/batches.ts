@@ -7,9 +7,9 @@ import { loadService } from '../../src/grpc/proto.ts';
 import { SQL_SERVICE } from '../../src/serve/grpc/sql.ts';
 import { type Cluster, findRoles, urlOf } from './cluster.ts';
 
-/** An empty database that commits each statement by itself. */
+/** An initially empty database that commits each statement separately. */
 export interface BatchTarget extends Disposable {
-  /** For each statement: `3 rows`, `rowid 7` after an INSERT, or `an error`. */
+  /** Returns a summary per statement: `3 rows`, `rowid 7` (for an INSERT) or `an error`. */
   run(statements: readonly string[]): Promise<string[]>;
 }
 
@@ -42,7 +42,7 @@ export function openPlain(file: string): BatchTarget {
   };
 }
 
-/** Makes the database `name`, and uses it through `quorlite.v1.Sql/Batch`. */
+/** Creates the database `name` and accesses it through `quorlite.v1.Sql/Batch`. */
 export async function openGrpc(
   cluster: Cluster,
   name: string,
@@ -50,7 +50,7 @@ export async function openGrpc(
 ): Promise<BatchTarget> {
   const url = urlOf((await findRoles(cluster, signal)).leader);
   const made = await fetch(`${url}/databases/${name}`, { method: 'PUT' });
-  if (!made.ok) throw new Error(`Cannot make the database ${name}: ${await made.text()}`);
+  if (!made.ok) throw new Error(`Cannot create the database ${name}: ${await made.text()}`);
   const { grpc } = (await (await fetch(`${url}/status`)).json()) as { grpc: { addr: string } };
   const options = { 'grpc.enable_http_proxy': 0, 'grpc.max_receive_message_length': -1 };
   const client = new Client(grpc.addr, credentials.createInsecure(), options);

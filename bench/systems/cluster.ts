@@ -1,33 +1,33 @@
 /**
- * A cluster under test. Both of them speak rqlite's HTTP API, so that everything but starting and
- * stopping their processes is the same code.
+ * A cluster under test. quorlite and rqlite serve the same HTTP API, so only the code that starts
+ * and stops their processes differs.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 
 import type { Target } from '../load/connection.ts';
 import type { Operation, Role, Workload } from '../workloads/workload.ts';
 
-/** One node that runs. */
+/** A running node. */
 export interface ServerNode {
   readonly target: Target;
   readonly pid: number;
 }
 
-/** Nodes as processes of this machine. Disposing ends them; their folder stays. */
+/** A cluster of local processes. Disposing stops them but keeps their data directory. */
 export interface Cluster extends AsyncDisposable {
   readonly name: string;
-  /** Why there is nothing to measure any more, when a node has ended by itself. */
+  /** An error message if a node has exited unexpectedly, otherwise null. */
   readonly problem: string | null;
   readonly nodes: readonly ServerNode[];
-  /** kill -9; resolves when the process is gone. */
+  /** Sends SIGKILL and waits for the process to exit. */
   kill(node: ServerNode): Promise<void>;
-  /** Starts the nodes that do not run. */
+  /** Restarts the stopped nodes. */
   revive(): Promise<void>;
-  /** What it is asked for a row of the table. */
+  /** Returns the operation that this system runs for a workload. */
   operationOf(workload: Workload): Operation;
 }
 
-/** The nodes by what they are at this moment. */
+/** The nodes, grouped by their current role. */
 export interface Roles {
   readonly leader: ServerNode;
   readonly followers: readonly ServerNode[];
@@ -37,15 +37,15 @@ const READY_MS = 30_000;
 const ASK_MS = 2000;
 const POLL_MS = 20;
 
-/** `http://host:port` of a node, or `https:`. */
+/** Returns the node's base URL, such as `http://host:port`. */
 export function urlOf({ target }: ServerNode): string {
   return `${target.ca === undefined ? 'http' : 'https'}://${target.host}:${target.port}`;
 }
 
 /**
- * Waits until every node is ready and names the same leader.
+ * Waits until every node is ready and reports the same leader.
  *
- * @throws {Error} when that takes longer than half a minute, or a node ends
+ * @throws {Error} after 30 seconds, or if a node exits
  */
 export async function findRoles(cluster: Cluster, signal: AbortSignal): Promise<Roles> {
   const untilMs = performance.now() + READY_MS;
@@ -61,7 +61,7 @@ export async function findRoles(cluster: Cluster, signal: AbortSignal): Promise<
   }
 }
 
-/** The node that a workload talks to. */
+/** Returns the node that receives a workload's requests. */
 export function targetOf({ leader, followers }: Roles, role: Role): ServerNode {
   return role === 'leader' ? leader : (followers[0] ?? leader);
 }
@@ -75,7 +75,7 @@ async function askRoles(nodes: readonly ServerNode[]): Promise<Roles | null> {
   return { leader, followers: nodes.filter((node) => node !== leader) };
 }
 
-/** The leader's URL that a ready node knows; null when it knows none, or fewer than `count`. */
+/** Returns the leader's URL, or null unless `node` is ready and sees all `count` members. */
 async function askLeader(node: ServerNode, count: number): Promise<string | null> {
   const get = async (path: string): Promise<Response> =>
     fetch(`${urlOf(node)}${path}`, { signal: AbortSignal.timeout(ASK_MS) });
@@ -89,7 +89,7 @@ async function askLeader(node: ServerNode, count: number): Promise<string | null
     if (members.length < count || members.some(({ reachable }) => reachable !== true)) return null;
     return members.find(({ leader }) => leader === true)?.api_addr ?? null;
   } catch {
-    // Refused or cut off while it starts or elects: asked again until the time is up.
+    // Requests can fail during startup or an election. The caller retries until its deadline.
     return null;
   }
 }

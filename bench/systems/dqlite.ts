@@ -6,20 +6,20 @@ import type { Target } from '../load/connection.ts';
 import { DqliteClient, type DqliteCluster } from '../transactions/dqlite-client.ts';
 import { problemOf, Program } from './program.ts';
 
-/** Of Debian's package go-dqlite: a small application with a node inside. */
+/** A small application that embeds a dqlite node, from Debian's go-dqlite package. */
 const BINARY = 'dqlite-demo';
 const HOST = '127.0.0.1';
 const READY_MS = 60_000;
 const POLL_MS = 100;
 
-/** Nodes of dqlite as processes of this machine. */
+/** A dqlite cluster of local processes. */
 export class Dqlite implements AsyncDisposable {
   readonly #programs: Program[] = [];
 
   /**
-   * Starts nodes with dqlite's own defaults; gives the address of the leader once all of them vote.
+   * Starts nodes with dqlite's defaults. Returns the leader's address once all are voters.
    *
-   * @throws {Error} when that takes too long, or dqlite is not installed
+   * @throws {Error} on timeout, or if dqlite is not installed
    */
   async start(nodes: number, directory: string, signal: AbortSignal): Promise<Target> {
     await mkdir(directory, { recursive: true });
@@ -32,7 +32,7 @@ export class Dqlite implements AsyncDisposable {
       const program = new Program(BINARY, args);
       this.#programs.push(program);
       program.start();
-      // Two that join at once are in each other's way.
+      // Concurrent joins conflict, so add one node at a time.
       await this.#wait(first, ({ members }) => members > node, signal);
     }
     const { leader } = await this.#wait(first, ({ voters }) => voters === nodes, signal);

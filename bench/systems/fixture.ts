@@ -1,25 +1,25 @@
-/** What every cluster is given before it is measured, and what it must hold afterwards. */
+/** Loads the initial data into a cluster, and checks its row counts after the benchmark. */
 import { COUNT_ROWS, itemStatements, SCHEMA, type Statement } from '../workloads/schema.ts';
 import type { Operation } from '../workloads/workload.ts';
 import { type Cluster, findRoles, type ServerNode, urlOf } from './cluster.ts';
 
 const REQUEST_MS = 30_000;
 
-/** Rows that a cluster acknowledged. */
+/** The number of inserted rows that a cluster has acknowledged, per table. */
 export interface Acknowledged {
   person: number;
   batch: number;
-  /** A request failed, and what became of it and of those beside it is unknown. */
+  /** True if a request failed, so its outcome and that of concurrent requests is unknown. */
   uncertain: boolean;
 }
 
-/** Adds the rows of `answers` good answers to an operation. */
+/** Adds the rows written by `answers` successful requests to the counts in `rows`. */
 export function acknowledge(rows: Acknowledged, operation: Operation, answers: number): void {
   if (operation.kind === 'insert') rows.person += answers;
   if (operation.kind === 'transaction') rows.batch += answers * operation.rows;
 }
 
-/** Waits for a leader, then makes the tables and the rows that are read. */
+/** Waits for a leader, then creates the tables and the rows for the read workloads. */
 export async function prepareCluster(cluster: Cluster, signal: AbortSignal): Promise<void> {
   const { leader } = await findRoles(cluster, signal);
   await execute(
@@ -30,8 +30,8 @@ export async function prepareCluster(cluster: Cluster, signal: AbortSignal): Pro
 }
 
 /**
- * Counts the rows on every node, with each node's strictest read, and says what is wrong: too few
- * are lost writes, too many are writes that happened twice. Empty when all is well.
+ * Counts the rows on every node at consistency `level`, and returns a message for each mismatch.
+ * Too few rows mean lost writes, and too many mean duplicated writes.
  */
 export async function compareRows(
   cluster: Cluster,
@@ -52,7 +52,7 @@ export async function compareRows(
   return problems.filter((problem) => problem !== null);
 }
 
-/** The rows of one statement. @throws {Error} when it fails */
+/** Runs a query and returns its rows. @throws {Error} if it fails */
 export async function query(
   node: ServerNode,
   sql: string,

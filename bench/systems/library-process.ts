@@ -1,12 +1,12 @@
-/** An application with the database inside: one node, and callers in the same process. */
+/** An application process that embeds one node and calls it through the library API. */
 import { open, type OpenOptions, type Quorlite } from '../../src/index.ts';
 import { COUNTERS, READ_COUNTER, WRITE_COUNTER } from '../transactions/increment.ts';
 import { INSERT_PERSON, personOf, SCHEMA } from '../workloads/schema.ts';
 
-/** What the process is asked. */
+/** A request from the parent process. */
 export type LibraryQuestion =
   | { readonly kind: 'open'; readonly options: OpenOptions }
-  /** Makes the tables, on one node. */
+  /** Creates the tables. Sent to only one node. */
   | { readonly kind: 'prepare' }
   | {
       readonly kind: 'measure';
@@ -15,17 +15,17 @@ export type LibraryQuestion =
       readonly measureMs: number;
     };
 
-/** What callers can do. */
+/** The operations that can be measured. */
 export type LibraryOperation = 'insert' | 'transaction';
 
-/** What was done by some callers, each of whom waits for one before the next. */
+/** Totals for concurrent callers that each make one call at a time. */
 export interface LibraryResult {
   readonly calls: number;
   readonly elapsedMs: number;
   readonly cpuMicroseconds: number;
 }
 
-/** Its answers; `id` is that of the leader. */
+/** A response to the parent process. `leader` is the leader's node id. */
 export type LibraryAnswer =
   | { readonly kind: 'ready'; readonly leader: string }
   | { readonly kind: 'measured'; readonly result: LibraryResult }
@@ -34,7 +34,7 @@ export type LibraryAnswer =
 let db: Quorlite | null = null;
 
 process.on('message', (question) => void report(question as LibraryQuestion));
-// Ctrl-C reaches the whole terminal; the parent decides when this process ends.
+// Ctrl-C signals the whole process group. Ignore it, because the parent stops this process.
 process.on('SIGINT', () => undefined);
 
 async function report(question: LibraryQuestion): Promise<void> {

@@ -1,19 +1,19 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
 
-/** Some programs explain their options after an error. */
+/** Enough lines to keep the error message even if the program prints its usage after it. */
 const LAST_LINES_MAX = 20;
-/** It ends cleanly within this, or is killed. */
+/** The process is killed if it does not exit within this time. */
 const STOP_MS = 3000;
 
-/** A server of others that can be started again after it has ended. */
+/** A third-party server process that can be restarted. */
 export class Program {
   readonly #binary: string;
   readonly #args: readonly string[];
   #child: ChildProcess | null = null;
   #exited: Promise<void> = Promise.resolve();
   #ending = false;
-  /** Of its errors. */
+  /** The last lines that the process wrote to standard error. */
   readonly lastLines: string[] = [];
   endedByItself = false;
 
@@ -26,14 +26,14 @@ export class Program {
     return this.#child !== null;
   }
 
-  /** Its process id; 0 when it does not run. */
+  /** The process id, or 0 if the program is not running. */
   get pid(): number {
     return this.#child?.pid ?? 0;
   }
 
   start(): void {
     if (this.#child !== null) return;
-    // A process group of its own: Ctrl-C reaches only this process, which then ends its children.
+    // Use a separate process group, so that Ctrl-C reaches only the parent, which stops the child.
     const child = spawn(this.#binary, this.#args, {
       stdio: ['ignore', 'ignore', 'pipe'],
       detached: true,
@@ -65,9 +65,9 @@ export class Program {
   }
 }
 
-/** What to say when one of `programs` has ended by itself; null when none has. */
+/** Returns an error message if one of `programs` has exited unexpectedly, otherwise null. */
 export function problemOf(name: string, programs: readonly Program[]): string | null {
   const ended = programs.find((program) => program.endedByItself);
   if (ended === undefined) return null;
-  return `Cannot measure ${name}: a node ended:\n  ${ended.lastLines.join('\n  ')}`;
+  return `Cannot measure ${name}: a node exited:\n  ${ended.lastLines.join('\n  ')}`;
 }

@@ -2,27 +2,27 @@ import { makeLocalCluster } from '../../src/cli/local-cluster.ts';
 import { describeExit, type NodeExit, type NodeProcess } from '../../src/cli/processes.ts';
 import type { Cluster, ServerNode } from './cluster.ts';
 
-/** What cluster of ours to start. */
+/** The settings of a quorlite cluster. */
 export interface QuorliteSettings {
   readonly name: string;
   readonly nodes: number;
   readonly directory: string;
   /** Every sync of the disk takes this much longer. */
   readonly syncDelayMs: number;
-  /** For clients and between nodes; null: nothing is encrypted. */
+  /** The certificate for client and peer connections, or null to disable TLS. */
   readonly tls: BenchCertificate | null;
-  /** Further arguments of every node. */
+  /** Extra command-line arguments for every node. */
   readonly args?: readonly string[];
 }
 
-/** The certificate of every node, and its authority. */
+/** The certificate shared by all nodes, and its CA. */
 export interface BenchCertificate {
   readonly files: { readonly cert: string; readonly key: string; readonly ca: string };
-  /** In PEM format. */
+  /** The CA certificate in PEM format. */
   readonly authority: string;
 }
 
-/** Starts nodes of this checkout. @throws {Error} with the reason when one does not start */
+/** Starts a cluster from this source tree. @throws {Error} if a node fails to start */
 export async function startQuorlite(settings: QuorliteSettings): Promise<Cluster> {
   const { name, nodes, directory, syncDelayMs, tls } = settings;
   let problem: string | null = null;

@@ -7,7 +7,7 @@ import { problemOf, Program } from './program.ts';
 
 const HOST = '127.0.0.1';
 
-/** What cluster of rqlite's to start. */
+/** The settings of an rqlite cluster. */
 export interface RqliteSettings {
   readonly name: string;
   readonly nodes: number;

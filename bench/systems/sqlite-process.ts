@@ -1,4 +1,4 @@
-/** Plain `node:sqlite`: what a program without HTTP and replication gets from the same engine. */
+/** Measures plain `node:sqlite`, as a baseline without HTTP and replication. */
 import { DatabaseSync } from 'node:sqlite';
 
 import { Histogram } from '../../src/cli/bench/histogram.ts';
@@ -19,7 +19,7 @@ import type { Durability, PlainAnswer, PlainQuestion, PlainResult } from './sqli
 const databases = new Map<Durability, DatabaseSync>();
 
 process.on('message', (question) => process.send?.(answer(question as PlainQuestion)));
-// Ctrl-C reaches the whole terminal; the parent decides when this process ends.
+// Ctrl-C signals the whole process group. Ignore it, because the parent stops this process.
 process.on('SIGINT', () => undefined);
 
 function answer(question: PlainQuestion): PlainAnswer {
@@ -61,7 +61,7 @@ function open(file: string, durability: Durability): DatabaseSync {
   return database;
 }
 
-/** The fastest way to do an operation: everything is prepared that can be. */
+/** Returns a function that runs the operation, with statements prepared in advance if possible. */
 function prepare(database: DatabaseSync, operation: Operation): (n: number) => void {
   switch (operation.kind) {
     case 'insert': {

@@ -1,10 +1,10 @@
 import { Child } from '../child.ts';
 import type { Operation } from '../workloads/workload.ts';
 
-/** How durable plain SQLite's commits are; both in WAL mode. */
+/** The value of `PRAGMA synchronous` for plain SQLite, which always runs in WAL mode. */
 export type Durability = 'NORMAL' | 'FULL';
 
-/** What the process with plain SQLite is asked. */
+/** A request to the plain SQLite process. */
 export type PlainQuestion =
   | { readonly kind: 'open'; readonly file: string; readonly durability: Durability }
   | {
@@ -15,7 +15,7 @@ export type PlainQuestion =
     }
   | { readonly kind: 'count'; readonly durability: Durability };
 
-/** Direct calls, one after the other. */
+/** The result of measuring sequential calls to SQLite. */
 export interface PlainResult {
   readonly calls: number;
   readonly elapsedMs: number;
@@ -24,11 +24,11 @@ export interface PlainResult {
   readonly cpuMicroseconds: number;
 }
 
-/** Its answers. */
+/** A response from the plain SQLite process. */
 export type PlainAnswer =
   | { readonly kind: 'opened' }
   | { readonly kind: 'measured'; readonly result: PlainResult }
-  /** Rows of `person` and of `batch`. */
+  /** The row counts of the tables `person` and `batch`. */
   | { readonly kind: 'counted'; readonly person: number; readonly batch: number }
   | { readonly kind: 'failed'; readonly message: string };
 
@@ -39,7 +39,7 @@ export class PlainSqlite implements AsyncDisposable {
     new URL('./sqlite-process.ts', import.meta.url),
   );
 
-  /** Makes a database in `file`. */
+  /** Creates a database in `file`. */
   async open(file: string, durability: Durability): Promise<void> {
     await this.#ask({ kind: 'open', file, durability });
   }
@@ -55,7 +55,7 @@ export class PlainSqlite implements AsyncDisposable {
     return answer.result;
   }
 
-  /** Rows in its tables. */
+  /** Returns the row counts of the tables `person` and `batch`. */
   async count(durability: Durability): Promise<{ person: number; batch: number }> {
     const answer = await this.#ask({ kind: 'count', durability });
     if (answer.kind !== 'counted') throw new Error(`Plain SQLite answered ${answer.kind}`);

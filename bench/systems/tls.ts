@@ -3,7 +3,7 @@ import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 import { Authority, CertificateFolder } from '../../src/tls/certificates.suite.ts';
 import type { BenchCertificate } from './quorlite.ts';
 
-/** Makes one certificate for all nodes, which this process accepts; it goes with `resources`. */
+/** Creates and trusts one certificate for all nodes. Disposing `resources` removes its files. */
 export function makeCertificate(resources: AsyncDisposableStack): BenchCertificate {
   const folder = resources.use(new CertificateFolder());
   const authority = new Authority('benchmark');

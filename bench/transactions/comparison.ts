@@ -22,18 +22,18 @@ import {
 const NODES = 3;
 const PROCESS = new URL('./process.ts', import.meta.url);
 
-/** Transactions of some workers, in each round. */
+/** The results of all rounds for one number of workers. */
 export interface TransactionSamples {
   readonly workers: number;
-  /** Our rate over dqlite's that the product wants at least. */
+  /** The minimum target for our throughput divided by dqlite's. */
   readonly ratioMin: number;
   readonly rounds: Readonly<Record<Way, TransactionResult>>[];
 }
 
-/** From inside the leader's process, or through a socket at the leader. */
+/** How workers reach the leader: in-process, or over a network protocol. */
 type Way = 'inside' | Protocol;
 
-/** Transactions that begin, read, write and commit: the library's, and those of dqlite. */
+/** Compares interactive transactions (begin, read, write, commit) on quorlite and dqlite. */
 export class TransactionComparison implements AsyncDisposable {
   readonly samples: readonly TransactionSamples[] = [
     { workers: 1, ratioMin: 1, rounds: [] },
@@ -49,7 +49,7 @@ export class TransactionComparison implements AsyncDisposable {
     this.#applications = applications;
   }
 
-  /** Starts dqlite, and has all do what is measured for `settleMs`. */
+  /** Starts dqlite and warms up each system for `settleMs`. */
   async open(directory: string, settleMs: number, signal: AbortSignal): Promise<void> {
     this.#target = await this.#dqlite.start(NODES, path.join(directory, 'dqlite'), signal);
     const client = await DqliteClient.open(this.#target);
@@ -58,14 +58,14 @@ export class TransactionComparison implements AsyncDisposable {
     await this.#measureAll(WORKERS_MAX, settleMs);
   }
 
-  /** One round of all rows. */
+  /** Measures each number of workers once. */
   async measure({ measureMs }: Timing): Promise<void> {
     for (const { workers, rounds } of this.samples) {
       rounds.push(await this.#measureAll(workers, measureMs));
     }
   }
 
-  /** What is wrong with the counters: too little is a lost write. */
+  /** Compares the counters with the number of commits. Returns a message for each mismatch. */
   async compareCounters(): Promise<readonly string[]> {
     const sums = {
       ours: await sumOf(await HranaClient.open(this.#applications.http)),
@@ -114,7 +114,7 @@ export class TransactionComparison implements AsyncDisposable {
   }
 }
 
-/** Rates of transactions, and how many tries dqlite refused for each that it committed. */
+/** Formats the transaction rates, and dqlite's "database is locked" errors per commit. */
 export function formatTransactions(samples: readonly TransactionSamples[]): string {
   const head = [
     'row',

@@ -1,6 +1,6 @@
 /**
- * As much of dqlite's wire protocol as transactions need; https://dqlite.io/docs/protocol. Messages
- * are words of 8 bytes, little endian: the length of the body, the type, and the body.
+ * The subset of dqlite's wire protocol that transactions need: https://dqlite.io/docs/protocol. A
+ * message consists of little-endian 8-byte words: a header (body length and type), then the body.
  */
 import { connect, type Socket } from 'node:net';
 
@@ -12,20 +12,20 @@ const FAILURE = 0;
 const WORD = 8;
 const VERSION = 1;
 const INTEGER = 1;
-/** Cluster members with their roles. */
+/** The format of the cluster request that includes each member's role. */
 const WITH_ROLES = 1;
-/** SQLite's, in the lowest byte of a code. */
+/** SQLite's primary result code, which is the lowest byte of an error code. */
 const SQLITE_BUSY = 5;
 
-/** Nodes of dqlite that know each other. */
+/** The membership of a dqlite cluster. */
 export interface DqliteCluster {
-  /** Its address. */
+  /** The leader's address. */
   readonly leader: string;
   readonly members: number;
   readonly voters: number;
 }
 
-/** One connection, with every statement prepared once. */
+/** A connection to dqlite that caches prepared statements. */
 export class DqliteClient implements SqlClient {
   readonly #socket: Socket;
   readonly #statements = new Map<string, Promise<Buffer>>();
@@ -41,14 +41,14 @@ export class DqliteClient implements SqlClient {
     socket.write(words(VERSION));
   }
 
-  /** Connects, and opens a database; only the leader has it. */
+  /** Connects and opens the database. `target` must be the leader. */
   static async open(target: Target): Promise<DqliteClient> {
     const client = new DqliteClient(connect({ ...target, noDelay: true }));
     await client.#request(REQUEST.open, text('bench'), words(0), text('volatile'));
     return client;
   }
 
-  /** What a node knows of its cluster; null while it starts. */
+  /** Returns a node's view of the cluster, or null while the node is starting. */
   static async clusterOf(target: Target): Promise<DqliteCluster | null> {
     const client = new DqliteClient(connect({ ...target, noDelay: true }));
     try {
@@ -64,7 +64,7 @@ export class DqliteClient implements SqlClient {
       const address = leader.toString('latin1', WORD, leader.indexOf(0, WORD));
       return address === '' ? null : { leader: address, members, voters };
     } catch {
-      // Refused while it starts.
+      // The node refuses connections while it is starting.
       return null;
     } finally {
       client.close();
@@ -80,7 +80,7 @@ export class DqliteClient implements SqlClient {
       const isQuery = sql.startsWith('SELECT');
       const type = isQuery ? REQUEST.query : REQUEST.exec;
       const answer = await this.#request(type, statement, types, words(...parameters));
-      // The number of columns, the name of the first, the types of a row, and its values.
+      // Skip the column count, the column name and the row's types to reach the first value.
       if (isQuery) value = Number(answer.readBigInt64LE(endOfText(answer, WORD) + WORD));
     }
     return value;
@@ -91,7 +91,7 @@ export class DqliteClient implements SqlClient {
     this.#socket.destroy();
   }
 
-  /** The database and the statement, as requests name them. */
+  /** Prepares `sql` once. Returns the database id and statement id, encoded for requests. */
   #prepare(sql: string): Promise<Buffer> {
     const known = this.#statements.get(sql);
     if (known !== undefined) return known;
@@ -101,7 +101,7 @@ export class DqliteClient implements SqlClient {
     return name;
   }
 
-  /** Gives the body of the answer. */
+  /** Sends a request and returns the response body. */
   async #request(type: number, ...body: readonly Buffer[]): Promise<Buffer> {
     if (this.#failure !== null) throw this.#failure;
     const head = Buffer.alloc(WORD);
@@ -142,7 +142,7 @@ function words(...values: readonly number[]): Buffer {
   return bytes;
 }
 
-/** Ends with at least one zero. */
+/** Encodes a zero-terminated string, padded to whole words. */
 function text(value: string): Buffer {
   const bytes = Buffer.alloc(WORD * Math.ceil((value.length + 1) / WORD));
   bytes.write(value, 'latin1');

@@ -2,13 +2,13 @@ import { type Answer } from '../load/answer.ts';
 import { Connection, type Target } from '../load/connection.ts';
 import type { SqlClient, Statement } from './increment.ts';
 
-/** As much of Hrana over HTTP as transactions need. */
+/** A minimal client for transactions over Hrana (libSQL's protocol) on HTTP. */
 export class HranaClient implements SqlClient {
   readonly #connection: Connection;
   #waiting: PromiseWithResolvers<Answer['body']> = Promise.withResolvers();
   #baton: string | null = null;
 
-  /** Connects. @throws when nobody listens there */
+  /** Connects to `target`. @throws if the connection fails */
   static async open(target: Target): Promise<HranaClient> {
     const client: HranaClient = new HranaClient(
       await Connection.open(target, {

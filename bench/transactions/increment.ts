@@ -5,24 +5,24 @@ import type { Target } from '../load/connection.ts';
 /** A statement, then its parameters. */
 export type Statement = readonly [string, ...number[]];
 
-/** A connection to a database on which transactions of several requests can be made. */
+/** A database connection that supports interactive transactions. */
 export interface SqlClient {
   /**
-   * Runs statements one after the other; gives the first value of the last one, 0 without any.
+   * Runs statements in order. Returns the first value of the last result, or 0 if it has none.
    *
-   * @throws {LockedError} when another transaction is in the way
+   * @throws {LockedError} if another transaction holds the lock
    */
   ask(...statements: readonly Statement[]): Promise<number>;
   close(): void;
 }
 
-/** The database is locked: nothing of the transaction happened. */
+/** The database was locked, and the transaction had no effect. */
 export class LockedError extends Error {}
 
-/** What clients speak. */
+/** The wire protocol that clients use. */
 export type Protocol = 'hrana' | 'dqlite';
 
-/** Workers that make transactions for a while, each of them one after the other. */
+/** A measurement in which each worker runs one transaction at a time. */
 export interface TransactionJob {
   readonly protocol: Protocol;
   readonly target: Target;
@@ -30,15 +30,15 @@ export interface TransactionJob {
   readonly measureMs: number;
 }
 
-/** What they did. */
+/** The result of a `TransactionJob`. */
 export interface TransactionResult {
   readonly committed: number;
-  /** Tries that ended with "database is locked". */
+  /** The number of attempts that failed with "database is locked". */
   readonly locked: number;
   readonly elapsedMs: number;
 }
 
-/** What their process answers. */
+/** The response of the worker process. */
 export type TransactionReport = TransactionResult | { readonly problem: string };
 
 /** Each worker has a counter of its own. */
@@ -53,17 +53,17 @@ export const WRITE_COUNTER = 'UPDATE counter SET value = ? WHERE id = ?';
 /** The number of all transactions that were ever committed. */
 export const SUM_COUNTERS = 'SELECT sum(value) FROM counter';
 
-/** Of dqlite's rates with 16 workers, those with pauses of about so long were the highest. */
+/** The pause before retrying a locked transaction. dqlite was fastest with it at 16 workers. */
 const LOCKED_MS = 40;
 
-/** Begins, reads, writes and commits. @throws {LockedError} */
+/** Increments a counter in a transaction of three requests. @throws {LockedError} */
 export async function increment(client: SqlClient, id: number): Promise<void> {
   const value = await client.ask(['BEGIN IMMEDIATE'], [READ_COUNTER, id]);
   await client.ask([WRITE_COUNTER, value + 1, id]);
   await client.ask(['COMMIT']);
 }
 
-/** Has each worker make its transaction again and again, for `measureMs`. */
+/** Runs each worker's transaction in a loop for `measureMs`. */
 export async function runWorkers(
   workers: readonly (() => Promise<void>)[],
   measureMs: number,

@@ -1,4 +1,4 @@
-/** Workers that make transactions through a socket, in a process of their own. */
+/** A child process whose workers run transactions over the network. */
 import { DqliteClient } from './dqlite-client.ts';
 import { HranaClient } from './hrana-client.ts';
 import {
@@ -11,7 +11,7 @@ import {
 } from './increment.ts';
 
 process.on('message', (job) => void report(job as TransactionJob));
-// Ctrl-C reaches the whole terminal; the parent decides when this process ends.
+// Ctrl-C signals the whole process group. Ignore it, because the parent stops this process.
 process.on('SIGINT', () => undefined);
 
 async function report(job: TransactionJob): Promise<void> {

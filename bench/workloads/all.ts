@@ -2,7 +2,7 @@ import { INSERTS, TRANSACTIONS } from './inserts.ts';
 import { POINT_READS, SCANS } from './reads.ts';
 import type { Workload } from './workload.ts';
 
-/** Every row of the table but failover, in its order. */
+/** All workloads except failover, in the order of the result table. */
 export const WORKLOADS: readonly Workload[] = [
   ...INSERTS,
   ...TRANSACTIONS,
@@ -13,17 +13,17 @@ export const WORKLOADS: readonly Workload[] = [
 /** The name that selects the failover measurement. */
 export const FAILOVER = 'failover';
 
-/** Which rows to measure. */
+/** The workloads to measure. */
 export interface Selection {
   readonly workloads: readonly Workload[];
   readonly failover: boolean;
 }
 
 /**
- * What names such as `insert` or `read/none/text/64` select: every row that begins with one of
- * them. Without names, all rows, or those of the quick run.
+ * Selects the workloads that start with one of `names`, such as `insert` or `read/none/text/64`. If
+ * `names` is empty, selects all workloads, or the quick subset if `quick` is set.
  *
- * @throws {Error} when a name selects nothing
+ * @throws {Error} if a name matches no workload
  */
 export function selectRows(names: readonly string[], quick: boolean): Selection {
   if (names.length === 0) {

@@ -6,15 +6,15 @@ import {
   type Workload,
 } from './workload.ts';
 
-/** By number of clients. */
+/** The minimum target for our throughput divided by rqlite's, by number of clients. */
 const RATIO_MIN: Readonly<Record<number, number>> = { 1: 1.15, 64: 2.8 };
 const LINEARIZABLE_RATIO_MIN: Readonly<Record<number, number>> = { 64: 9 };
 const SCAN_RATIO_MIN = 4;
 
 /**
- * Reads by primary key: `none` and `weak` at the leader, `linearizable` at a follower, where it is
- * hardest. rqlite 8.26 answers the word `linearizable` with a weak read, so it is asked for
- * `strong`, which promises as much.
+ * Reads by primary key: `none` and `weak` on the leader, and `linearizable` on a follower, where it
+ * costs most. rqlite 8.26 treats `linearizable` as `weak`, so it is measured with `strong`, which
+ * has the same guarantee.
  */
 export const POINT_READS: readonly Workload[] = (['none', 'weak', 'linearizable'] as const).flatMap(
   (level) =>
@@ -25,7 +25,7 @@ export const POINT_READS: readonly Workload[] = (['none', 'weak', 'linearizable'
     ),
 );
 
-/** Reads of 1,000 rows in one answer. */
+/** Queries that return 1,000 rows each. */
 export const SCANS: readonly Workload[] = [
   {
     name: 'scan/4',

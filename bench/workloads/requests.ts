@@ -10,19 +10,19 @@ import {
 } from './schema.ts';
 import { type Operation, SCAN_ROWS } from './workload.ts';
 
-/** The bytes of an operation over rqlite's HTTP API, which both servers speak. */
+/** The encoded requests for an operation, in rqlite's HTTP API, which both servers support. */
 export interface Requests {
-  /** Sent in turn, from the first to the last and again. */
+  /** Clients cycle through these requests in order. */
   readonly all: readonly Buffer[];
-  /** What the body of every good answer holds. */
+  /** Bytes that every successful response body must contain. */
   readonly expected: Buffer;
 }
 
-/** Different rows that are inserted; more would only fill the cache of the load process. */
+/** The number of distinct insert requests. More would only fill the load generator's cache. */
 const DIFFERENT_INSERTS = 1000;
 const DIFFERENT_TRANSACTIONS = 8;
 
-/** Builds everything that will be sent before the clock starts. */
+/** Encodes all requests in advance, so that encoding is not measured. */
 export function makeRequests(operation: Operation, target: Target): Requests {
   switch (operation.kind) {
     case 'insert':
@@ -46,7 +46,7 @@ export function makeRequests(operation: Operation, target: Target): Requests {
       };
     case 'scan': {
       const path = `/db/query?level=${operation.level}&q=${encode(SELECT_ITEMS)}`;
-      // The last row of the table: an answer that was cut short does not hold it.
+      // Expect the last row of the table, to detect a truncated response.
       return { all: [get(target, path)], expected: Buffer.from(`[${SCAN_ROWS},"name `) };
     }
   }
@@ -82,7 +82,7 @@ export function post(target: Target, path: string, statements: readonly Statemen
   );
 }
 
-/** As a browser's form does it: `+` for a space. */
+/** Encodes a query parameter as HTML forms do, with `+` for a space. */
 function encode(text: string): string {
   return encodeURIComponent(text).replaceAll('%20', '+');
 }

@@ -4,7 +4,7 @@ import { SCAN_ROWS } from './workload.ts';
 /** A statement as rqlite's API takes it: the text, then its parameters. */
 export type Statement = readonly [string, ...(string | number)[]];
 
-/** Makes the tables; once, on a new database. */
+/** The statements that create the tables in a new database. */
 export const SCHEMA: readonly string[] = [
   'CREATE TABLE person (id INTEGER PRIMARY KEY, name TEXT NOT NULL, age INTEGER NOT NULL)',
   'CREATE TABLE batch (id INTEGER PRIMARY KEY, name TEXT NOT NULL, age INTEGER NOT NULL)',
@@ -20,7 +20,7 @@ export const SELECT_ITEMS = 'SELECT id, name, age FROM item';
 export const COUNT_ROWS = 'SELECT (SELECT count(*) FROM person), (SELECT count(*) FROM batch)';
 export const SELECT_BEACONS = 'SELECT id FROM beacon';
 
-/** The text of a point read whose key is not a parameter. */
+/** Returns the SQL of a point read with the key as a literal. */
 export function selectItemText(id: number): string {
   return SELECT_ITEM.replace('?', String(id));
 }
@@ -30,7 +30,7 @@ export function personOf(n: number): readonly [string, number] {
   return [`name ${String(n % 10_000_000).padStart(7, '0')}`, n % 100];
 }
 
-/** Fills the table that reads look at. */
+/** Returns the statements that fill the table for the read workloads. */
 export function itemStatements(): readonly Statement[] {
   return Array.from({ length: SCAN_ROWS }, (_, n) => [
     'INSERT INTO item(id, name, age) VALUES(?, ?, ?)',

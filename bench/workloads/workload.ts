@@ -1,4 +1,4 @@
-/** Ten times as many as give the highest throughput. */
+/** Ten times the number of clients at which throughput peaks. */
 export const OVERLOAD_CLIENTS = 640;
 
 /** Which node of a cluster a workload talks to. */
@@ -7,32 +7,32 @@ export type Role = 'leader' | 'follower';
 /** How fresh a read must be; rqlite 8.26 has no `linearizable`, its nearest is `strong`. */
 export type ReadLevel = 'none' | 'weak' | 'linearizable' | 'strong';
 
-/** The key of a point read stands in the text, a new one each time, or is a parameter. */
+/** Whether a point read passes its key as a literal in the SQL text or as a bound parameter. */
 export type ReadForm = 'text' | 'bound';
 
-/** What is asked, again and again. Plain data: it crosses to the load process. */
+/** The operation that clients repeat. It must be plain data, as it is sent to the load process. */
 export type Operation =
   | { readonly kind: 'insert' }
   | { readonly kind: 'transaction'; readonly rows: number }
   | { readonly kind: 'point-read'; readonly level: ReadLevel; readonly form: ReadForm }
   | { readonly kind: 'scan'; readonly level: ReadLevel };
 
-/** One row of the table: an operation, at a node, by some clients in a closed loop. */
+/** An operation that clients send to one node in a closed loop. One row of the result table. */
 export interface Workload {
-  /** As `--rows` selects it: `insert/leader/64`. */
+  /** The name that `--rows` matches, such as `insert/leader/64`. */
   readonly name: string;
   readonly role: Role;
   readonly clients: number;
   readonly operation: Operation;
-  /** What rqlite is asked instead, where it has no such thing. */
+  /** The equivalent for rqlite. It differs only if rqlite does not support `operation`. */
   readonly rqliteOperation: Operation;
-  /** Throughput against rqlite's that the product wants at least; null when it promises none. */
+  /** The minimum target for our throughput divided by rqlite's, or null if there is none. */
   readonly ratioMin: number | null;
-  /** Part of `--quick`. */
+  /** Whether `--quick` includes this workload. */
   readonly quick: boolean;
 }
 
-/** Rows that one request writes or reads; throughput counts these. */
+/** Returns the number of rows that one request writes or reads. Throughput is counted in rows. */
 export function rowsPerRequest(operation: Operation): number {
   switch (operation.kind) {
     case 'insert':
@@ -45,10 +45,10 @@ export function rowsPerRequest(operation: Operation): number {
   }
 }
 
-/** Whether an operation writes: only those feel a slow disk. */
+/** Whether an operation writes, and is therefore affected by a slow disk. */
 export function isWrite(operation: Operation): boolean {
   return operation.kind === 'insert' || operation.kind === 'transaction';
 }
 
-/** Rows of the table that reads look at, and of the answer to a scan. */
+/** The number of rows in the table for the read workloads. A scan returns all of them. */
 export const SCAN_ROWS = 1000;

@@ -3,7 +3,7 @@
  * integer operations and no allocation, and a percentile is off by less than 1.6 %.
  */
 
-/** Values count tenths of a microsecond, so that a 20 us answer is not rounded to 5 %. */
+/** Values are stored in units of 0.1 us. Whole microseconds would be 5 % of a 20 us latency. */
 const UNITS_PER_MS = 10_000;
 const SUB_BUCKET_BITS = 6;
 const SUB_BUCKETS = 1 << SUB_BUCKET_BITS;
@@ -22,7 +22,7 @@ export class Histogram {
     return this.#count;
   }
 
-  /** The largest one; 0 when there is none. */
+  /** The largest recorded latency, or 0 if the histogram is empty. */
   get maxMs(): number {
     return this.#max / UNITS_PER_MS;
   }
@@ -36,7 +36,7 @@ export class Histogram {
     if (value > this.#max) this.#max = value;
   }
 
-  /** The latency that `fraction` of all do not exceed: 0.99 is p99. 0 when there are none. */
+  /** Returns a latency percentile (0.99 for p99), or 0 if the histogram is empty. */
   percentileMs(fraction: number): number {
     const wanted = Math.max(1, Math.ceil(fraction * this.#count));
     let seen = 0;
@@ -48,7 +48,7 @@ export class Histogram {
   }
 }
 
-/** Values below two rows of sub-buckets have a bucket each; then every power of two has one row. */
+/** Small values get one bucket each. Above them, each power of two has `SUB_BUCKETS` buckets. */
 function bucketOf(value: number): number {
   if (value < 2 * SUB_BUCKETS) return value;
   const shift = 31 - Math.clz32(value) - SUB_BUCKET_BITS;

@@ -19,7 +19,7 @@ test('formatTable() makes columns as wide as their widest cell', () => {
   ]);
 });
 
-test('formatRate() keeps three digits that matter', () => {
+test('formatRate() keeps at least three significant digits', () => {
   const rates = [0, 812.6, 9209.6, 10_000, 37_912, 568_400, 999_700, 2_541_000, null];
   assert.deepEqual(rates.map(formatRate), [
     '0',
@@ -34,6 +34,6 @@ test('formatRate() keeps three digits that matter', () => {
   ]);
 });
 
-test('formatMs() shows microseconds where they matter', () => {
+test('formatMs() shows more decimals for small values', () => {
   assert.deepEqual([0.2554, 1.5, 27.04, null].map(formatMs), ['0.255', '1.50', '27.0', '-']);
 });

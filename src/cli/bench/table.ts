@@ -1,4 +1,4 @@
-/** A table as Markdown that is also readable on a terminal: the first column left, others right. */
+/** Formats a padded Markdown table. The first column is left-aligned, the others right-aligned. */
 export function formatTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const widths = head.map((title, column) =>
     Math.max(3, title.length, ...rows.map((row) => row[column]?.length ?? 0)),
@@ -11,7 +11,7 @@ export function formatTable(head: readonly string[], rows: readonly (readonly st
   return [line(head), line(rule), ...rows.map(line)].join('\n');
 }
 
-/** A rate with three digits that matter: `813`, `9,210`, `37.9k`, `2.54M`; a dash when unknown. */
+/** Formats a rate compactly: `813`, `9,210`, `37.9k`, `2.54M`. Returns a dash for null. */
 export function formatRate(perSecond: number | null): string {
   if (perSecond === null) return '-';
   if (perSecond < 9999.5) return Math.round(perSecond).toLocaleString('en-US');
@@ -20,12 +20,12 @@ export function formatRate(perSecond: number | null): string {
   return `${(perSecond / 1e6).toFixed(2)}M`;
 }
 
-/** A number with so many digits after the point; a dash when unknown. */
+/** Formats a number with `digits` decimals. Returns a dash for null. */
 export function formatNumber(value: number | null, digits: number): string {
   return value === null ? '-' : value.toFixed(digits);
 }
 
-/** Milliseconds with about three digits that matter. */
+/** Formats milliseconds with about three significant digits. */
 export function formatMs(value: number | null): string {
   if (value === null) return '-';
   return value.toFixed(value < 1 ? 3 : value < 10 ? 2 : 1);
