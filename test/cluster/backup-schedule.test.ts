@@ -10,7 +10,7 @@ import { execute } from './sql.ts';
 
 const NOTHING = { stored: 0, failed: 0, unchanged: 0, known: 0 };
 
-test('every database is backed up once it has changed, and may sleep then', async (t) => {
+test('a database is backed up after it changes, and can sleep afterwards', async (t) => {
   const transactionLimits = { idleMs: 50, totalMs: 1000 };
   await using cluster = await TestCluster.start(1, { sleepAfterMs: 100, transactionLimits });
   const { databases, id: self } = cluster.node(0);
@@ -19,7 +19,7 @@ test('every database is backed up once it has changed, and may sleep then', asyn
   await execute(shop, ['CREATE TABLE t (x)']);
   const directory = join(cluster.root, 'backups');
   await mkdir(directory);
-  // What a process that was killed has left.
+  // Simulate a temporary file left by a killed process.
   const leftover = `shop_db.${crypto.randomUUID()}.tmp`;
   await writeFile(join(directory, leftover), '');
   const options = {
@@ -45,7 +45,7 @@ test('every database is backed up once it has changed, and may sleep then', asyn
     const files = await readdir(directory);
     return files.join() === 'shop_db,shop_db.newest.json' ? true : null;
   });
-  // It is looked at often enough to keep it awake.
+  // The schedule's frequent checks must not keep the database awake.
   await until('sleep', () => (databases.main.status().databasesAwake === 1 ? true : null));
   await until('a look without a change', () => (schedule.counts.unchanged > 0 ? true : null));
   ending.abort();

@@ -43,7 +43,7 @@ after(async () => {
   await rm(directory, { recursive: true, force: true });
 });
 
-/** The database in `bytes`, or made by the SQL in them. */
+/** Opens a backup, which is either a SQLite file or a SQL dump. */
 async function load(bytes: Buffer, format: string): Promise<DatabaseSync> {
   if (format === 'sql') {
     const database = new DatabaseSync(':memory:', { defensive: false });
@@ -55,7 +55,7 @@ async function load(bytes: Buffer, format: string): Promise<DatabaseSync> {
   return new DatabaseSync(file);
 }
 
-/** What a backup has: whether it is sound, the cities, and what the index finds. */
+/** Returns a backup's integrity check result, its cities, and the result of an index search. */
 function contentOf(database: DatabaseSync): unknown[] {
   const value = (sql: string): unknown => Object.values(database.prepare(sql).get() ?? {})[0];
   const content = [
@@ -111,8 +111,8 @@ test('quorlite backup writes a file, or to standard output', async () => {
   assert.match(refused.stderr, /^quorlite: .*invalid vacuum/);
 });
 
-test('quorlite backup leaves nothing when it is interrupted', async () => {
-  // A node that never ends.
+test('quorlite backup leaves no file when it is interrupted', async () => {
+  // A fake node that never finishes its response.
   const server = createServer((_, response) => {
     response.writeHead(200).write('SQLite');
   });

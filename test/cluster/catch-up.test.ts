@@ -26,7 +26,7 @@ async function writeRows(database: Database, from: number, count: number): Promi
   }
 }
 
-test('catch-up: a follower away during 100,000 writes gets them from the log', async () => {
+test('catch-up: a follower that missed 100,000 writes receives them from the log', async () => {
   await using cluster = await TestCluster.start(3);
   await execute(cluster.node(0).database, ['CREATE TABLE t (id INTEGER PRIMARY KEY, v TEXT)']);
   await cluster.stop(2);

@@ -27,7 +27,7 @@ function ordered(name: string, order: string): Promise<true> {
   return until(`${name} to be ${order}`, () => chainOf()?.order.join(' ') === order || null);
 }
 
-test('a head that was replaced without its knowledge begins no transaction', async (t) => {
+test('a head that does not know it was replaced cannot start a transaction', async (t) => {
   await databases.create('cut', MS, { protocol: 'chain', chain: { order: ['n3', 'n1', 'n2'] } });
   await ordered('cut', 'n3 n1 n2');
   const head = await cluster.node(2).databases.find('cut');
@@ -48,7 +48,7 @@ test('a head that was replaced without its knowledge begins no transaction', asy
 });
 
 for (const sql of ["UPDATE databases SET maker = ''", 'DELETE FROM databases']) {
-  test(`a copy that others give up meanwhile fails with an error: ${sql}`, async (t) => {
+  test(`a conversion fails if its copy is cancelled concurrently: ${sql}`, async (t) => {
     const changes = t.mock.method(CatalogTable.prototype, 'change');
     const found = Reflect.get(DatabaseNode.prototype, 'found');
     function late(this: DatabaseNode, group: number, write: WriteCopy): Promise<void> {
@@ -66,20 +66,20 @@ for (const sql of ["UPDATE databases SET maker = ''", 'DELETE FROM databases']) 
   });
 }
 
-test('a minimum that the chain cannot reach is refused', async () => {
+test('a minimum chain length above the number of nodes is rejected', async () => {
   const create = (chain: object) => databases.create('few', MS, { protocol: 'chain', chain });
   await assert.rejects(create({ minimum: 4 }), /minimum is 4, but it can have only 3/);
   await create({ minimum: 3 });
   await assert.rejects(databases.configure('few', { chain: { length: 2 } }, MS), /only 2/);
 });
 
-test('a conversion that lacks nodes ends, and the old database goes on', LIMIT, async () => {
+test('a conversion fails if a node is down, and the database stays usable', LIMIT, async () => {
   await cluster.stop(2);
   await assert.rejects(convert({ order: ['n1', 'n3'] }), { code: 'unavailable' });
   await execute(databases.main, ['UPDATE t SET x = 1']);
 });
 
-test('a node that is not in the chain of main opens, and is ready', LIMIT, async () => {
+test("a node outside the main database's chain starts and becomes ready", LIMIT, async () => {
   await convert({ order: ['n1', 'n2'] });
   const listen = cluster.peerAddress(4);
   await using db = await open({

@@ -25,7 +25,7 @@ function ordered(name: string, order: string): Promise<ChainView> {
   });
 }
 
-/** Makes a chain with one row in its table. */
+/** Creates a chain-replicated database with one row in its table. */
 async function create(name: string, order: string, minimum = 0): Promise<Database> {
   const chain = { order: order.split(' '), minimum };
   await cluster.node(0).databases.create(name, MS, { protocol: 'chain', chain });
@@ -35,7 +35,7 @@ async function create(name: string, order: string, minimum = 0): Promise<Databas
   return database;
 }
 
-/** The node that answers a read, from 0 on. */
+/** Runs a read and returns the zero-based index of the node that served it. */
 async function servedBy(database: Database, more: Partial<ReadRequest> = {}): Promise<number> {
   const request = { ...NO_BOUNDS, work: workOf([[COUNT]], false), timeoutMs: MS, forward: true };
   const reply = await database.query({ ...request, level: 'weak', ...more });
@@ -57,7 +57,7 @@ describe('a database on a chain', () => {
   });
   after(() => cluster[Symbol.asyncDispose]());
 
-  test('every member takes writes, and answers strong reads from its own data', async () => {
+  test('every member accepts writes and serves strong reads from its own data', async () => {
     await create('all', 'n2 n3 n1');
     for (const at of [0, 1, 2]) {
       const database = await find(at, 'all');
@@ -72,14 +72,14 @@ describe('a database on a chain', () => {
     await assertEqual(await find(0, 'all'), 3);
   });
 
-  test('a node joins as head, in the middle and as tail; outside, it asks a member', async () => {
+  test('a node can join as head, middle or tail; a non-member forwards requests', async () => {
     const database = await create('moving', 'n2 n3');
     for (const [round, order] of ['n1 n2 n3', 'n2 n1 n3', 'n2 n3 n1'].entries()) {
       assert.notEqual(await servedBy(database, { level: 'none' }), 0);
       await assert.rejects(servedBy(database, { forward: false }), /not a member.*n2, n3/);
       await execute(database, ['INSERT INTO t VALUES(random())']);
       await assertEqual(database, 2);
-      // The joining node needs a copy.
+      // Compact the log, so that the joining node needs a snapshot.
       await (await find(2, 'moving')).compact();
       for (const next of [order, 'n2 n3']) {
         const chain = { order: next.split(' ') };
@@ -91,7 +91,7 @@ describe('a database on a chain', () => {
     }
   });
 
-  test('it can be forked, renamed, dropped, and change its protocol', async () => {
+  test('the database can be forked, renamed, dropped and converted', async () => {
     const { databases } = cluster.node(1);
     await create('old', 'n1 n2 n3');
     await databases.fork('old', 'fork');
@@ -120,7 +120,7 @@ describe('a database on a chain', () => {
     await assert.rejects(database.transferLeadership('n2', MS), /set its order/);
   });
 
-  test('below its minimum it refuses writes, and goes on when the node is back', async () => {
+  test('a chain below its minimum length rejects writes until the node returns', async () => {
     const database = await create('pair', 'n1 n3');
     await cluster.stop(2);
     await ordered('pair', 'n1');
@@ -132,7 +132,7 @@ describe('a database on a chain', () => {
     await assertEqual(database, 2);
   });
 
-  test('order, epoch and data outlive a restart of all nodes', async () => {
+  test('order, epoch and data survive a restart of all nodes', async () => {
     await create('kept', 'n3 n1 n2');
     const { epoch } = await ordered('kept', 'n3 n1 n2');
     await Promise.all([0, 1, 2].map((at) => cluster.stop(at)));
@@ -144,7 +144,7 @@ describe('a database on a chain', () => {
     assert.deepEqual(await rows(await find(1, 'kept'), COUNT), [[1]]);
   });
 
-  test('without its last member it waits, until an operator accepts the loss', async () => {
+  test('a chain that lost its last member waits for an operator to accept the loss', async () => {
     const database = await create('last', 'n3 n1', 1);
     const { databases } = cluster.node(0);
     await databases.configure('last', { chain: { order: ['n3'] } }, MS);

@@ -5,7 +5,7 @@ import type { Database } from '../../src/db/database.ts';
 import { TestCluster, until } from './nodes.ts';
 import { execute } from './sql.ts';
 
-/** The entries with changes after `index`, as far as there are some now. */
+/** Returns the indexes of the log entries after `index` that have recorded changes. */
 async function entriesAfter(database: Database, index: number): Promise<readonly number[]> {
   const entries: number[] = [];
   for (let after = index; ;) {
@@ -16,7 +16,7 @@ async function entriesAfter(database: Database, index: number): Promise<readonly
   }
 }
 
-test('changes are kept when that is switched on, and every node has them', async () => {
+test('changes are recorded when enabled, and can be read on every node', async () => {
   await using cluster = await TestCluster.start(1, { trailingBytes: 0 });
   const { database, databases } = cluster.node(0);
   await execute(database, ['CREATE TABLE t (a)']);
@@ -30,7 +30,7 @@ test('changes are kept when that is switched on, and every node has them', async
     (await waiting).records.map(({ index }) => index),
     [last],
   );
-  // A node that begins with a copy of the database has none, and asks the others.
+  // A node that starts from a snapshot has no change records, so it asks its peers.
   await database.compact();
   const joined = await cluster.open(1, { join: [cluster.peerAddress(0)] });
   await joined.entered;
@@ -43,7 +43,7 @@ test('changes are kept when that is switched on, and every node has them', async
   );
   await assert.rejects(tooOld ?? Promise.resolve(), { code: 'not-kept', message: /any more/ });
   await assert.rejects(tooNew ?? Promise.resolve(), { code: 'not-kept', message: /another one/ });
-  // What was not recorded is a gap.
+  // Writes made while recording is disabled leave a gap in the changes.
   await databases.configure('main', { changes: false }, 5000);
   await execute(database, ['INSERT INTO t VALUES (3)']);
   await databases.configure('main', { changes: true }, 5000);

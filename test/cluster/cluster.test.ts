@@ -19,7 +19,7 @@ test('three nodes: a write through any of them is read linearizably from each', 
   }
 });
 
-test('three nodes: state and content are equal at one index', async () => {
+test('three nodes: state and content are equal at the same log index', async () => {
   await using cluster = await TestCluster.start(3);
   const { database } = cluster.node(1);
   await execute(database, ['CREATE TABLE t (id INTEGER PRIMARY KEY, r DEFAULT (random()))']);
@@ -31,7 +31,7 @@ test('three nodes: state and content are equal at one index', async () => {
   await requireEqual(database);
 });
 
-test('restart of everything: what was acknowledged is still there', async () => {
+test('acknowledged writes survive a restart of all nodes', async () => {
   await using cluster = await TestCluster.start(3);
   await execute(cluster.node(0).database, ['CREATE TABLE t (id INTEGER PRIMARY KEY)']);
   await Promise.all(

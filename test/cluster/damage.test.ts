@@ -7,7 +7,7 @@ import { execute, requireEqual, rows } from './sql.ts';
 
 const PAGE = 4096;
 
-test('damage: a page that changed on the disk is found when it is read, and repaired', async () => {
+test('damage: a page corrupted on disk is detected when read, and repaired', async () => {
   await using cluster = await TestCluster.start(3);
   const leader = await cluster.leader();
   const bad = (leader + 1) % 3;
@@ -25,7 +25,7 @@ test('damage: a page that changed on the disk is found when it is read, and repa
   const seen = new Set<unknown>();
   await until('the repair', async () => {
     const found = await rows(database, "SELECT count(*) FROM t WHERE v = 'row ' || id", 'none')
-      // It says that it is damaged, or is replacing its state.
+      // Reads fail while the node reports the corruption or installs a snapshot.
       .catch(() => []);
     seen.add(found[0]?.[0]);
     return found[0]?.[0] === 2000 ? true : null;

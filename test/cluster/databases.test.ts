@@ -13,14 +13,14 @@ import type { GroupDatabase } from '../../src/db/group-database.ts';
 import { TestCluster, until } from './nodes.ts';
 import { execute, rows } from './sql.ts';
 
-/** Waits until a database is in no node's memory. */
+/** Waits until every node has unloaded the idle database from memory. */
 async function asleep(databases: readonly Database[]): Promise<void> {
   await until('the database to sleep', () =>
     databases.every((database) => database.leader() === null) ? true : null,
   );
 }
 
-test('databases: made on one node, used on all, apart from each other', async () => {
+test('databases: each is usable on all nodes and isolated from the others', async () => {
   await using cluster = await TestCluster.start(3);
   const { databases } = cluster.node(0);
   const settings = DEFAULT_SETTINGS;
@@ -35,7 +35,7 @@ test('databases: made on one node, used on all, apart from each other', async ()
   assert.deepEqual(await rows(databases.main, 'SELECT x FROM t'), [['main']]);
 });
 
-test('databases: a new name keeps the data, and who drops one loses it everywhere', async () => {
+test('databases: renaming keeps the data, and dropping removes it on all nodes', async () => {
   await using cluster = await TestCluster.start(3);
   const { databases } = cluster.node(0);
   await databases.create('old', 5000);
@@ -59,13 +59,13 @@ test('databases: a new name keeps the data, and who drops one loses it everywher
     const others = [0, 1].map((at) => cluster.node(at).databases.find('new').catch(String));
     return (await Promise.all(others)).every((said) => typeof said === 'string') ? true : null;
   });
-  // The name is free, numbers are not.
+  // The name can be reused, but the database gets a new id.
   assert.equal((await databases.create('new', 5000)).id, 5);
   const again = await databases.find('new');
   assert.deepEqual(await rows(again, 'SELECT count(*) FROM sqlite_schema'), [[0]]);
 });
 
-test('databases: of those who drop one at the same time, one does', async () => {
+test('databases: exactly one of several concurrent drops succeeds', async () => {
   await using cluster = await TestCluster.start(3);
   await cluster.node(0).databases.create('shop', 5000);
   const drops = [0, 1, 2].map(async (at) => {
@@ -79,7 +79,7 @@ test('databases: of those who drop one at the same time, one does', async () => 
   for (const code of codes) assert.match(code, /^(|moved|unknown-database)$/);
 });
 
-test('databases: one without data gets another name, and its old one is free', async () => {
+test('databases: renaming an empty database frees its old name', async () => {
   await using cluster = await TestCluster.start(3);
   const { databases } = cluster.node(0);
   await databases.create('old', 5000);
@@ -92,7 +92,7 @@ test('databases: one without data gets another name, and its old one is free', a
   }
 });
 
-test('databases: names that cannot be used are refused, with what to do', async () => {
+test('databases: invalid names are rejected with a helpful message', async () => {
   await using cluster = await TestCluster.start(1);
   const { databases } = cluster.node(0);
   await databases.create('taken', 5000);
@@ -110,7 +110,7 @@ test('databases: names that cannot be used are refused, with what to do', async 
   assert.equal((await databases.list(5000)).length, 2);
 });
 
-test('databases: one that nobody uses sleeps, and has everything when it wakes', async () => {
+test('databases: an idle database sleeps, and has all its data when it wakes', async () => {
   const limits = { idleMs: 100, totalMs: 1000 };
   await using cluster = await TestCluster.start(3, {
     sleepAfterMs: 500,
@@ -132,7 +132,7 @@ test('databases: one that nobody uses sleeps, and has everything when it wakes',
   assert.deepEqual(await rows(shop, 'SELECT x FROM t ORDER BY x'), [[1], [2]]);
 });
 
-test('databases: a node that joins gets all of them', async () => {
+test('databases: a joining node receives all databases', async () => {
   await using cluster = await TestCluster.start(1, { sleepAfterMs: 500 });
   const { databases } = cluster.node(0);
   await databases.create('shop', 5000);
@@ -147,7 +147,7 @@ test('databases: a node that joins gets all of them', async () => {
   });
 });
 
-test('databases: a fork has what the other had, and goes its own way', async () => {
+test("databases: a fork starts with the source's data and is then independent", async () => {
   await using cluster = await TestCluster.start(3);
   const { databases } = cluster.node(0);
   await execute(databases.main, ['CREATE TABLE t AS SELECT 7 AS x']);
@@ -165,7 +165,7 @@ test('databases: a fork has what the other had, and goes its own way', async () 
   await assert.rejects(databases.fork('other', 'x'), { code: 'unknown-database' });
 });
 
-test('databases: a file takes the place of a database, for everybody who uses it', async () => {
+test('databases: loading a file replaces the database for all clients', async () => {
   await using cluster = await TestCluster.start(3);
   const { databases, database: main } = cluster.node(0);
   const { index } = await execute(main, ['CREATE TABLE old AS SELECT 1 AS x']);
@@ -185,7 +185,7 @@ test('databases: a file takes the place of a database, for everybody who uses it
   assert.deepEqual(await rows(made, 'SELECT x FROM t'), [[7]]);
 });
 
-test('databases: no file that is not right is loaded, and nothing is left of it', async () => {
+test('databases: an invalid file is rejected and leaves nothing behind', async () => {
   await using cluster = await TestCluster.start(1);
   const { databases, database: main } = cluster.node(0);
   await execute(main, ['CREATE TABLE t AS SELECT 7 AS x']);
@@ -214,7 +214,7 @@ test('databases: no file that is not right is loaded, and nothing is left of it'
   assert.deepEqual(readdirSync(`${cluster.directory(0)}/databases`), ['0', '1']);
 });
 
-/** The bytes of a SQLite file. */
+/** Creates a SQLite file and returns its bytes. */
 function makeFile(fill: (db: DatabaseSync) => void): Buffer {
   const directory = mkdtempSync(join(tmpdir(), 'quorlite-test-'));
   try {
@@ -228,7 +228,7 @@ function makeFile(fill: (db: DatabaseSync) => void): Buffer {
   }
 }
 
-test('databases: while nobody writes unused space is removed, statistics are renewed', async () => {
+test('databases: idle maintenance frees unused space and updates statistics', async () => {
   await using cluster = await TestCluster.start(3);
   const { databases } = cluster.node(0);
   await databases.create('shop', 5000);
@@ -255,13 +255,13 @@ test('databases: while nobody writes unused space is removed, statistics are ren
   assert.deepEqual(await rows(shop, 'SELECT stat FROM sqlite_stat1'), [['200 1']]);
 });
 
-test('databases: one that was closed for nothing takes writes again', async () => {
+test('databases: a database closed by an abandoned operation is reopened', async () => {
   await using cluster = await TestCluster.start(3);
   const { databases } = cluster.node(0);
   await databases.create('shop', 5000);
   const shop = (await databases.find('shop')) as GroupDatabase;
   await execute(shop, ['CREATE TABLE t(x)']);
-  // As a node does that was given up, a moment before it dies.
+  // Simulate a node that closes the database for an abandoned operation and then crashes.
   await shop.close(99, 5000);
   await shop.reopen(98, 5000);
   await assert.rejects(execute(shop, ['INSERT INTO t VALUES(1)']), { code: 'moved' });

@@ -18,7 +18,7 @@ async function temporary(t: TestContext): Promise<string> {
   return directory;
 }
 
-/** The first of enough ports in a row. */
+/** Finds `length` consecutive free ports and returns the first. */
 async function freeRow(length: number): Promise<number> {
   for (;;) {
     const [first = 0] = await findFreePorts(1);
@@ -36,7 +36,7 @@ async function startDev(
   return { dev, base };
 }
 
-/** The process ids of the nodes: they say so on /status. */
+/** Reads the process ids of the nodes from /status. */
 async function nodePids(base: number): Promise<readonly number[]> {
   const statuses = Array.from({ length: NODES }, async (_, node) => {
     const response = await fetch(`http://127.0.0.1:${base + 2 * node}/status`);
@@ -70,7 +70,7 @@ test('dev runs a cluster that survives a kill, and stops it cleanly', async (t) 
   assert.deepEqual(pids.filter(isAlive), []);
 });
 
-test('the nodes of dev end when dev is killed', async (t) => {
+test('killing quorlite dev also stops its nodes', async (t) => {
   const { dev, base } = await startDev(await temporary(t));
   await using program = dev;
   await program.prints(/The cluster is ready/);
@@ -95,7 +95,7 @@ test('dev starts nothing when a port is in use', async (t) => {
   );
 });
 
-test('serve leaves cleanly at SIGTERM, and refuses a directory that is in use', async (t) => {
+test('serve exits cleanly on SIGTERM, and rejects a directory that is in use', async (t) => {
   const directory = await temporary(t);
   const addresses = ['--http', '127.0.0.1:0', '--peer', '127.0.0.1:0'];
   await using first = new Program(['serve', '--data', directory, ...addresses]);
@@ -111,7 +111,7 @@ test('serve leaves cleanly at SIGTERM, and refuses a directory that is in use', 
   assert.equal((await first.ended()).code, 0);
 });
 
-test('serve ends at SIGTERM although a read does not', async (t) => {
+test('serve exits on SIGTERM even while an endless read is running', async (t) => {
   const directory = await temporary(t);
   const addresses = ['--http', '127.0.0.1:0', '--peer', '127.0.0.1:0'];
   await using node = new Program(['serve', '--data', directory, ...addresses]);
@@ -123,14 +123,14 @@ test('serve ends at SIGTERM although a read does not', async (t) => {
     return (await fetch(`${url}/db/query?${query.toString()}`)).text();
   };
   const underWay = ask('1h').catch(String);
-  // Answered after the other one has begun.
+  // By the time this query times out, the first one has started.
   assert.match(await ask('200ms'), /time/);
   node.signal('SIGTERM');
   assert.equal((await node.ended()).code, 0);
   await underWay;
 });
 
-test('demo finds nothing lost', async () => {
+test('demo reports no lost writes', async () => {
   const { code, stdout } = await runProgram(['demo', '--seconds', '5', '--seed', '1']);
   assert.match(stdout, /^lost +0$/m);
   assert.match(stdout, /Nothing acknowledged was lost/);

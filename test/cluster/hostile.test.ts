@@ -1,7 +1,6 @@
 /**
- * Statements that made nodes differ, stopped them or kept them busy for ever when every node
- * executed everything. Each must get its answer in time, and leave three equal nodes that go on,
- * also after all of them were restarted.
+ * Statements that made nodes diverge, crash or hang when every node executed the SQL itself. Each
+ * must get a response in time and leave three identical, working nodes, even after a restart.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -15,7 +14,7 @@ import { execute, requireEqual, type Result, rows } from './sql.ts';
 const LARGEST = 9223372036854775807n;
 const ENDLESS = 'WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c)';
 
-/** A limit for statements that would never end, and what a busy machine may take on top of it. */
+/** The timeout for endless statements. `SLACK_MS` is extra time for a busy machine. */
 const LIMIT_MS = 300;
 const SLACK_MS = 5000;
 
@@ -31,7 +30,7 @@ async function takesAtMost<T>(ms: number, work: Promise<T>): Promise<T> {
   return result;
 }
 
-/** The nodes are equal and take writes; then again, after a restart of all. */
+/** Asserts that the nodes are identical and accept writes, before and after a full restart. */
 async function requireAlive(cluster: TestCluster): Promise<void> {
   for (const restarted of [false, true]) {
     if (restarted) {
@@ -46,7 +45,7 @@ async function requireAlive(cluster: TestCluster): Promise<void> {
   }
 }
 
-test('A1: a row after the largest rowid gets the same random one everywhere', async () => {
+test('A1: after the largest rowid, all nodes store the same random rowid', async () => {
   await using cluster = await TestCluster.start(3);
   const { database } = cluster.node(0);
   await run(
@@ -69,7 +68,7 @@ test('A1: a row after the largest rowid gets the same random one everywhere', as
   await requireAlive(cluster);
 });
 
-test('A2: AUTOINCREMENT at its end is an error of that statement', async () => {
+test('A2: an AUTOINCREMENT overflow fails only that statement', async () => {
   await using cluster = await TestCluster.start(3);
   const { database } = cluster.node(0);
   await run(database, 'CREATE TABLE a (id INTEGER PRIMARY KEY AUTOINCREMENT, x)');
@@ -79,7 +78,7 @@ test('A2: AUTOINCREMENT at its end is an error of that statement', async () => {
   await requireAlive(cluster);
 });
 
-test('A3: a write that never ends is an error after its limit, and nothing is logged', async () => {
+test('A3: an endless write times out and adds nothing to the log', async () => {
   await using cluster = await TestCluster.start(3, { writeTimeoutMs: LIMIT_MS });
   const { database } = cluster.node(0);
   await run(database, 'CREATE TABLE t (x)', 'INSERT INTO t VALUES (1)');
@@ -96,7 +95,7 @@ test('A3: a write that never ends is an error after its limit, and nothing is lo
   await requireAlive(cluster);
 });
 
-test('A4: reads that never end, or sort without end, stop in time and hold nobody up', async () => {
+test('A4: endless reads and sorts time out without blocking other requests', async () => {
   await using cluster = await TestCluster.start(3);
   const { database } = cluster.node(0);
   const endless = [
@@ -119,7 +118,7 @@ test('A4: reads that never end, or sort without end, stop in time and hold nobod
       forward: true,
     }),
   );
-  // Small reads and writes go on beside them.
+  // Small reads and writes still succeed while the endless reads run.
   await takesAtMost(SLACK_MS, rows(database, 'SELECT 1', 'none'));
   await takesAtMost(SLACK_MS, run(database, 'CREATE TABLE beside (x)'));
   for (const outcome of await takesAtMost(6 * (LIMIT_MS + SLACK_MS), Promise.allSettled(reads))) {
@@ -132,7 +131,7 @@ test('A4: reads that never end, or sort without end, stop in time and hold nobod
   await requireAlive(cluster);
 });
 
-test('A5: functions and pragmas that differ from node to node make no difference', async () => {
+test('A5: nondeterministic functions and pragmas do not make nodes diverge', async () => {
   await using cluster = await TestCluster.start(3);
   const { database } = cluster.node(0);
   const results = await run(
@@ -152,7 +151,7 @@ test('A5: functions and pragmas that differ from node to node make no difference
   await requireAlive(cluster);
 });
 
-test('A6: every node refuses a request beyond a limit, and takes one just below it', async () => {
+test('A6: every node rejects a request over a limit, and accepts one just below', async () => {
   await using cluster = await TestCluster.start(3);
   await run(cluster.node(0).database, 'CREATE TABLE t (x)');
   const insert = 'INSERT INTO t VALUES (?)';

@@ -6,7 +6,7 @@ import { PLAIN_OPTIONS } from '../../src/serve/http/server.suite.ts';
 import { HttpServer } from '../../src/serve/server.ts';
 import { TestCluster } from './nodes.ts';
 
-/** Asks a node over HTTP and gives status and text. */
+/** Sends an HTTP request to a node and returns the status and body. */
 async function ask(
   base: string,
   path: string,
@@ -19,7 +19,7 @@ async function ask(
   return { status: response.status, text: await response.text() };
 }
 
-/** Path, body and answer, in order, on one database. */
+/** Path, request body and expected response. The requests run in order on one database. */
 const EXCHANGES: readonly (readonly [string, string | null, string])[] = [
   [
     '/db/execute',
@@ -75,7 +75,7 @@ const EXCHANGES: readonly (readonly [string, string | null, string])[] = [
   ],
 ];
 
-test('http: results have the shapes of the contract, on a real node', async (t) => {
+test('http: a real node returns results in the documented formats', async (t) => {
   await using cluster = await TestCluster.start(1);
   const { database } = cluster.node(0);
   const server = new HttpServer({ ...PLAIN_OPTIONS, databases: databasesOf(database) });
@@ -98,7 +98,7 @@ test('http: results have the shapes of the contract, on a real node', async (t) 
     assert.equal(refused.status, 400);
     assert.match(refused.text, new RegExp(text));
   }
-  // Queued together: what one leaves open does not take the others along.
+  // A queued request that leaves a transaction open must not affect the rest of its batch.
   const queued = await Promise.all(
     [
       '["INSERT INTO dumped VALUES (1)"]',

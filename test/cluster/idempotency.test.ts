@@ -1,4 +1,4 @@
-/** Requests with a key are executed once, however often they are sent. */
+/** Tests that a request with an idempotency key runs once, however often it is sent. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -22,7 +22,7 @@ async function post(url: string, body: unknown, key: string): Promise<Answer> {
   return { status: response.status, text: await response.text() };
 }
 
-test('a write with an Idempotency-Key gets its first answer again, on every node', async () => {
+test('a write retried with its Idempotency-Key gets the same response on any node', async () => {
   await using cluster = await FaultCluster.start();
   const { at: leader } = await cluster.leader();
   const execute = (at: number, sql: string, key: string): Promise<Answer> =>
@@ -43,7 +43,7 @@ test('a write with an Idempotency-Key gets its first answer again, on every node
   const next = (leader + 1) % 3;
   assert.deepEqual(await execute(next, insert, 'one'), first);
   assert.deepEqual(await execute(next, 'INSERT INTO t VALUES (1, 2)', 'two'), failed);
-  // The last batch of a stream has the number that the first one had.
+  // Two Hrana streams that send the same batch with the same key get the same response.
   const batch = { requests: [{ type: 'execute', stmt: { sql: insert } }, { type: 'close' }] };
   const streams = [next, next].map((at) => post(`${cluster.url(at)}/v2/pipeline`, batch, 'three'));
   const [one, two] = await Promise.all(streams);
@@ -56,7 +56,7 @@ test('a write with an Idempotency-Key gets its first answer again, on every node
   assert.match(text, /\[\[3\]\]/);
 });
 
-test('a COMMIT with an Idempotency-Key gets its first answer again, on every node', async () => {
+test('a COMMIT retried with its Idempotency-Key gets the same response on any node', async () => {
   await using cluster = await FaultCluster.start();
   const { at: leader } = await cluster.leader();
   const others = cluster.others(leader);
@@ -74,7 +74,7 @@ test('a COMMIT with an Idempotency-Key gets its first answer again, on every nod
   assert.match(first.text, /"baton":null.*"step_errors":\[null\]/);
   for (const at of [0, 1, 2]) assert.deepEqual(await send(at, baton, ['COMMIT'], 'one'), first);
 
-  // Its key is used up once anybody was told that nothing happened.
+  // Once a COMMIT has been reported as failed, retries with its key must fail too.
   const lost = await begin('INSERT INTO t VALUES (1)');
   await cluster.kill(leader);
   for (const at of others) {

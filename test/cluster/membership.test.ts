@@ -6,7 +6,7 @@ import { CatalogTable } from '../../src/catalog/records.ts';
 import { TestCluster, until } from './nodes.ts';
 import { execute } from './sql.ts';
 
-/** The ids of the nodes that vote in the database of a node. */
+/** Returns the ids of the voters, as seen by node `at`. */
 async function voters(cluster: TestCluster, at: number): Promise<string> {
   const nodes = await cluster.node(at).database.nodes(5000);
   return nodes
@@ -16,7 +16,7 @@ async function voters(cluster: TestCluster, at: number): Promise<string> {
     .join();
 }
 
-test('a replica reads, and never votes', async () => {
+test('a replica serves reads and never votes', async () => {
   await using cluster = await TestCluster.start(1);
   const join = [cluster.peerAddress(0)];
   const replica = await cluster.open(1, { join, role: 'replica' });
@@ -28,7 +28,7 @@ test('a replica reads, and never votes', async () => {
   assert.equal(replica.database.status().role, 'learner');
 });
 
-test('a node that leaves is no member, and comes back as a new one', async () => {
+test('a node that leaves is removed, and rejoins as a new member', async () => {
   await using cluster = await TestCluster.start(2);
   const leader = await cluster.leader();
   const other = 1 - leader;
@@ -45,14 +45,14 @@ test('a node that leaves is no member, and comes back as a new one', async () =>
   const again = await cluster.open(leader, { join: [cluster.peerAddress(other)] });
   await until('its return', async () => ((await voters(cluster, other)) === 'n1,n2' ? true : null));
   assert.notEqual(again.database.status().incarnation, incarnation);
-  // The last one stays.
+  // The last member cannot leave the cluster.
   await cluster.node(leader).leaveCluster();
   await cluster.stop(leader);
   await cluster.node(other).leaveCluster();
   assert.equal((await cluster.node(other).database.nodes(5000)).length, 1);
 });
 
-test('databases that are made while a node leaves do without it', async () => {
+test('databases created while a node is leaving do not include that node', async () => {
   await using cluster = await TestCluster.start(2);
   const leaving = await cluster.leader();
   const { databases } = cluster.node(1 - leaving);
@@ -72,7 +72,7 @@ test('databases that are made while a node leaves do without it', async () => {
   for (const name of names) await execute(await databases.find(name), ['CREATE TABLE t (a)']);
 });
 
-test('M14: a database that is created late does without a founder that has left', async (t) => {
+test('M14: a database created late does not need an initial member that left', async (t) => {
   await using cluster = await TestCluster.start(2);
   const { databases } = cluster.node(0);
   await cluster.node(0).entered;
@@ -94,7 +94,7 @@ test('M14: a database that is created late does without a founder that has left'
   await execute(await databases.find('late'), ['CREATE TABLE t (a)']);
 });
 
-test('M14: a node stays until the leader has read which databases need it', async (t) => {
+test('M14: a leaving node stays until the leader knows which databases need it', async (t) => {
   await using cluster = await TestCluster.start(2);
   const { databases } = cluster.node(0);
   await execute(cluster.node(0).database, ['CREATE TABLE t (a)']);
@@ -109,7 +109,7 @@ test('M14: a node stays until the leader has read which databases need it', asyn
     .node(1)
     .leaveCluster()
     .then(() => 'left');
-  // Only time shows that nothing happens. The leader looks once a second who can go.
+  // Wait to confirm that the node stays. The leader checks for removable nodes once a second.
   const early = await Promise.race([left, once(AbortSignal.timeout(2500), 'abort')]);
   read.mock.restore();
   readable.resolve();
@@ -120,20 +120,20 @@ test('M14: a node stays until the leader has read which databases need it', asyn
   await execute(await databases.find('unread'), ['CREATE TABLE t (a)']);
 });
 
-test('the first node of a cluster founds no other one after it has left', async () => {
+test('the first node does not bootstrap a second cluster after it has left', async () => {
   await using cluster = await TestCluster.start(1);
   await execute(cluster.node(0).database, ['CREATE TABLE t (a)']);
   await cluster.open(1, { join: [cluster.peerAddress(0)] });
   await until('the vote', async () => ((await voters(cluster, 0)) === 'n1,n2' ? true : null));
   await cluster.node(0).leaveCluster();
   await cluster.stop(0);
-  // As it was started at first.
+  // Restart the node with its original options.
   await cluster.open(0, { join: [cluster.peerAddress(0)], bootstrapExpect: 1 });
   await until('its return', async () => ((await voters(cluster, 1)) === 'n1,n2' ? true : null));
   await execute(cluster.node(0).database, ['INSERT INTO t VALUES (1)']);
 });
 
-test('a cluster whose nodes have all moved finds itself by the new addresses', async () => {
+test('a cluster reconnects after the addresses of all its nodes change', async () => {
   await using cluster = await TestCluster.start(2);
   await execute(cluster.node(0).database, ['CREATE TABLE t (a)']);
   await cluster.stop(0);
@@ -164,7 +164,7 @@ test('two nodes that have swapped their addresses find each other', async () => 
   await execute(cluster.node(await cluster.leader()).database, ['INSERT INTO t VALUES (1)']);
 });
 
-test('a node that is alone in its cluster does not start to join another one', async () => {
+test('the only node of a cluster refuses to start if told to join another cluster', async () => {
   await using first = await TestCluster.start(1);
   await using second = await TestCluster.start(1, { id: 'other' });
   await first.stop(0);
@@ -176,7 +176,7 @@ test('a node that is alone in its cluster does not start to join another one', a
   );
 });
 
-test('a leader removes nodes that are out of reach for too long', async () => {
+test('a leader removes nodes that are unreachable for too long', async () => {
   const reapAfterMs = { voters: 1500, replicas: null };
   await using cluster = await TestCluster.start(3, { reapAfterMs });
   const leader = await cluster.leader();
@@ -190,7 +190,7 @@ test('a leader removes nodes that are out of reach for too long', async () => {
   });
 });
 
-test('a node joins in the name of a user, when there are users', async () => {
+test('a joining node must authenticate as a user when users exist', async () => {
   const asked: (string | null)[] = [];
   await using cluster = await TestCluster.start(1, {
     mayJoin: ({ joinAs }, done) => {

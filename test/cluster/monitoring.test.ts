@@ -5,14 +5,14 @@ import type { NodeReport } from '../../src/db/report.ts';
 import { TestCluster, until } from './nodes.ts';
 import { execute, rows } from './sql.ts';
 
-/** A cluster that was one node, which the others have joined. */
+/** Starts a single-node cluster and joins two more nodes to it. */
 async function joined(): Promise<TestCluster> {
   const cluster = await TestCluster.start(1);
   for (const at of [1, 2]) await join(cluster, at);
   return cluster;
 }
 
-/** Opens a node, new or again, and waits until it can be used. */
+/** Starts or restarts a node and waits until it is ready. */
 async function join(cluster: TestCluster, at: number, peer = at): Promise<void> {
   const addresses = { join: [cluster.peerAddress(0)], peerAddress: cluster.peerAddress(peer) };
   const node = await cluster.open(at, addresses);
@@ -24,7 +24,7 @@ function reportOf(cluster: TestCluster, at: number): NodeReport {
   return cluster.node(at).databases.report() ?? assert.fail('it is in no cluster');
 }
 
-test('a node counts those that join, and members that come back', async () => {
+test('a node counts joins of new nodes and rejoins of members', async () => {
   await using cluster = await joined();
   const joins = (): readonly number[] => {
     const { measures } = reportOf(cluster, 0);
@@ -43,7 +43,7 @@ test('a node counts those that join, and members that come back', async () => {
   assert.deepEqual(joins(), [4, 1, 1]);
 });
 
-test('a node counts a member that comes back when nobody leads', async () => {
+test('a node counts a member that rejoins while there is no leader', async () => {
   await using cluster = await TestCluster.start(1);
   await join(cluster, 1);
   await cluster.stop(1);
@@ -54,7 +54,7 @@ test('a node counts a member that comes back when nobody leads', async () => {
   await until('its return', () => (reportOf(cluster, 0).measures.joins === 2 ? true : null));
 });
 
-test('a node counts connections that take the place of one that was used', async () => {
+test('a node counts connections that replace a previously used one', async () => {
   await using cluster = await joined();
   const ask = (at: number): Promise<unknown> => {
     return rows(cluster.node(at).database, 'SELECT 1', 'strong');
@@ -77,7 +77,7 @@ test('a node counts connections that take the place of one that was used', async
   }
 });
 
-test('a report describes the log as its node knows it', async () => {
+test("a node's report describes its view of the log", async () => {
   await using cluster = await TestCluster.start(3);
   const leader = await cluster.leader();
   const { database } = cluster.node(leader);

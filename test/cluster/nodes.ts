@@ -10,10 +10,10 @@ import { PLAIN_PARTICIPATION } from '../../src/host/participation.ts';
 
 const HOST = '127.0.0.1';
 
-/** Options a test gives a node; everything else has the product's defaults. */
+/** Node options that a test overrides. */
 export type TestOptions = Partial<NodeOptions>;
 
-/** Nodes of one cluster inside this process, over real files and sockets. */
+/** An in-process cluster that uses real files and sockets. */
 export class TestCluster implements AsyncDisposable {
   readonly root: string;
   readonly #ports: readonly number[];
@@ -26,7 +26,7 @@ export class TestCluster implements AsyncDisposable {
     this.#options = options;
   }
 
-  /** Starts `count` nodes that form one cluster, and waits until it takes writes. */
+  /** Starts a cluster of `count` nodes and waits until it accepts writes. */
   static async start(count: number, options: TestOptions = {}): Promise<TestCluster> {
     const root = await mkdtemp(join(tmpdir(), 'quorlite-test-'));
     const cluster = new TestCluster(root, await findFreePorts(count + 3), options);
@@ -46,7 +46,7 @@ export class TestCluster implements AsyncDisposable {
     return `${HOST}:${this.#ports[at]}`;
   }
 
-  /** Opens node `at`, new or again. */
+  /** Starts or restarts the node with index `at`. */
   async open(at: number, options: TestOptions = {}): Promise<RunningNode> {
     const node = await openNode({
       directory: this.directory(at),
@@ -90,11 +90,11 @@ export class TestCluster implements AsyncDisposable {
 
   node(at: number): RunningNode {
     const node = this.nodes[at] ?? null;
-    if (node === null) throw new Error(`Node ${at} does not run`);
+    if (node === null) throw new Error(`Node ${at} is not running`);
     return node;
   }
 
-  /** The position of the leader, once there is one that all running nodes agree on. */
+  /** Waits until all running nodes agree on a leader, and returns its index. */
   async leader(): Promise<number> {
     return until('a leader', () => {
       const running = this.nodes.filter((node) => node !== null);
@@ -112,7 +112,7 @@ export class TestCluster implements AsyncDisposable {
   }
 }
 
-/** Waits until `look` finds something; fails after `timeoutMs`. */
+/** Polls `look` until its result is not null, and returns it. Throws after `timeoutMs`. */
 export async function until<T>(
   what: string,
   look: () => T | null | Promise<T | null>,

@@ -1,17 +1,17 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import path from 'node:path';
 
-/** The file that Node.js runs. */
+/** The entry point of the quorlite CLI. */
 export const MAIN: string = path.join(import.meta.dirname, '../../src/cli/main.ts');
 
-/** How a run of the program ended. */
+/** The exit code and output of a finished process. */
 export interface Ended {
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-/** The program in a process of its own; disposing kills it when it still runs. */
+/** The quorlite CLI as a child process. Disposing kills it if it is still running. */
 export class Program implements AsyncDisposable {
   readonly #child: ChildProcess;
   readonly #ended = Promise.withResolvers<Ended>();
@@ -37,14 +37,14 @@ export class Program implements AsyncDisposable {
     return this.#child.pid ?? 0;
   }
 
-  /** Resolves when its standard output matches; fails when it ends before. */
+  /** Resolves when standard output matches `pattern`. Rejects if the process exits first. */
   async prints(pattern: RegExp): Promise<RegExpExecArray> {
     const { promise, resolve, reject } = Promise.withResolvers<RegExpExecArray>();
     const look = (): void => {
       const match = pattern.exec(this.stdout);
       if (match !== null) resolve(match);
       else if (this.#child.exitCode !== null || this.#child.signalCode !== null) {
-        reject(new Error(`It ended without ${pattern}: ${this.stdout}${this.stderr}`));
+        reject(new Error(`Exited before printing ${pattern}: ${this.stdout}${this.stderr}`));
       }
     };
     this.#watchers.add(look);
@@ -66,13 +66,13 @@ export class Program implements AsyncDisposable {
   }
 }
 
-/** Runs the program to its end. */
+/** Runs the quorlite CLI and waits for it to exit. */
 export async function runProgram(args: readonly string[], stdin = ''): Promise<Ended> {
   await using program = new Program(args, stdin);
   return await program.ended();
 }
 
-/** Whether a process is there. */
+/** Whether the process exists. */
 export function isAlive(pid: number): boolean {
   try {
     return process.kill(pid, 0);

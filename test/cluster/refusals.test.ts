@@ -21,7 +21,7 @@ async function flipByte(directory: string, text: string): Promise<void> {
   assert.fail(`"${text}" is in no segment of ${directory}`);
 }
 
-test('refusals: a second process on a data directory is told who holds it', async () => {
+test('refusals: the error for a locked data directory names the process using it', async () => {
   await using cluster = await TestCluster.start(1);
   await assert.rejects(
     cluster.open(1, { directory: cluster.directory(0) }),
@@ -42,7 +42,7 @@ test('refusals: a data directory of another node, or of a newer quorlite', async
   );
 });
 
-test('refusals: a data directory of release 0.1 names the way to take the data along', async () => {
+test('refusals: the error for a 0.1 data directory explains how to migrate', async () => {
   await using cluster = await TestCluster.start(1);
   await cluster.stop(0);
   const file = join(cluster.directory(0), 'quorlite.json');
@@ -54,7 +54,7 @@ test('refusals: a data directory of release 0.1 names the way to take the data a
   );
 });
 
-test('refusals: a peer address that is in use names it and says what to do', async () => {
+test('refusals: the error for a peer address in use names it and suggests a fix', async () => {
   await using cluster = await TestCluster.start(1);
   await assert.rejects(
     cluster.open(1, { peerAddress: cluster.node(0).peerAddress }),
@@ -62,7 +62,7 @@ test('refusals: a peer address that is in use names it and says what to do', asy
   );
 });
 
-test('refusals: founders that are not as many as expected, unless they have founded', async () => {
+test('refusals: bootstrapExpect must match the join list, on the first start only', async () => {
   await using cluster = await TestCluster.start(3);
   const join = [0, 1, 2].map((at) => cluster.peerAddress(at));
   await assert.rejects(
@@ -74,12 +74,12 @@ test('refusals: founders that are not as many as expected, unless they have foun
   await cluster.leader();
 });
 
-test('refusals: a node of another cluster is not let in', async () => {
+test('refusals: a node of another cluster cannot join', async () => {
   await using first = await TestCluster.start(1);
   await using second = await TestCluster.start(1);
   await second.stop(0);
   const stranger = await second.open(0, { id: 'n1', join: [first.peerAddress(0)] });
-  // It has a cluster of its own and keeps to that; the other one knows nothing of it.
+  // The node stays in its own cluster and does not become a member of the other.
   await second.leader();
   assert.equal(stranger.database.status().clusterId === '', false);
   assert.notEqual(stranger.database.status().clusterId, first.node(0).database.status().clusterId);

@@ -1,4 +1,4 @@
-/** `quorlite resqlite` as processes. The tests share one cluster, and run in order. */
+/** Tests `quorlite resqlite` with real processes. The tests share a cluster and run in order. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -106,7 +106,7 @@ test('2,000 random statements leave equal files, while a node is killed and repl
   for (const [at, node] of [...nodes.values()].entries()) {
     node.signal('SIGTERM');
     assert.equal((await node.ended()).code, 0, node.stderr);
-    // This needs the new node for a majority, so it has caught up afterwards.
+    // This command needs the new node for a majority, so it waits until that node catches up.
     if (at === 0) await client.send({ command: 'SELECT 1' });
   }
   const files = [...nodes.keys()].map((address) =>

@@ -95,7 +95,7 @@ test('shell --file stops at the first error with everything before it applied', 
   assert.equal(await rowsOf('SELECT id FROM broken'), 'id\n1\n');
 });
 
-test('shell reads standard input, and hides what is internal', async () => {
+test('shell reads standard input, and hides internal tables', async () => {
   const script = 'CREATE TABLE shown (id);\n.tables\n.schema shown\n.leader\n';
   const { code, stdout, stderr } = await shell([], script);
   assert.equal(stderr, '');
@@ -106,7 +106,7 @@ test('shell reads standard input, and hides what is internal', async () => {
   assert.doesNotMatch(stdout, /__quorlite_/);
 });
 
-test('shell follows the cluster when the leader is killed', async () => {
+test('shell fails over when the leader is killed', async () => {
   const { stdout: leader } = await shell(['--command', '.leader']);
   const node = cluster.nodes.find(({ spec }) => leader.startsWith(`${spec.id} `));
   assert.notEqual(node, undefined);
@@ -117,12 +117,12 @@ test('shell follows the cluster when the leader is killed', async () => {
   await heal(cluster.nodes, NEVER);
 });
 
-/** Runs a command that has `--url`. */
+/** Runs a CLI command with `--url` set to the test cluster. */
 async function command(args: readonly string[], stdin = ''): Promise<Ended> {
   return runProgram([...args, '--url', cluster.urls.join(',')], stdin);
 }
 
-test('database makes, lists, renames, forks and drops databases', async () => {
+test('quorlite database creates, lists, renames, forks and drops databases', async () => {
   const done = { code: 0, stdout: '', stderr: '' };
   assert.deepEqual(await command(['database', 'create', 'shop']), done);
   assert.deepEqual(await command(['database', 'rename', 'shop', 'store']), done);
@@ -138,7 +138,7 @@ test('database makes, lists, renames, forks and drops databases', async () => {
   assert.equal((await command(['database', 'list'])).stdout, 'main\n');
 });
 
-test('load takes a backup or SQL, and --db names the database of a command', async () => {
+test('load accepts a backup or SQL, and --db selects the database', async () => {
   const sql = 'CREATE TABLE loaded AS SELECT 7 AS x;\n';
   const { stderr: unknown } = await command(['load', '--db', 'loaded'], sql);
   assert.match(unknown, /there is no database "loaded"; there is main\n$/);
@@ -157,7 +157,7 @@ test('load takes a backup or SQL, and --db names the database of a command', asy
   await command(['database', 'drop', 'loaded', '--yes']);
 });
 
-test('load says what is wrong with a file, and nothing of it has happened', async () => {
+test('load reports an error in a file and applies none of the file', async () => {
   const path = await file('wrong.sql', 'CREATE TABLE half (x);\nINSERT INTO nowhere VALUES (1);');
   const { code, stderr } = await command(['load', path]);
   assert.equal(code, 1);
@@ -167,7 +167,7 @@ test('load says what is wrong with a file, and nothing of it has happened', asyn
   assert.match(missing.stderr, /^quorlite: Cannot read .*missing\.db: ENOENT/);
 });
 
-test('the shell goes from one database to another, and loads files into it', async () => {
+test('the shell switches databases and loads files into the current one', async () => {
   await command(['database', 'create', 'shop']);
   const path = await file('goods.sql', "CREATE TABLE goods AS SELECT 'tea' AS name;");
   const lines = ['.databases', '.use shop', `.restore ${path}`, 'SELECT name FROM goods;'];
@@ -179,13 +179,13 @@ test('the shell goes from one database to another, and loads files into it', asy
   await command(['database', 'drop', 'shop', '--yes']);
 });
 
-test('verify says that all nodes hold the same', async () => {
+test('verify reports that all nodes have the same data', async () => {
   const { code, stdout } = await runProgram(['verify', cluster.urls[0] ?? '']);
   assert.match(stdout, /All nodes hold the same data\.\n$/);
   assert.equal(code, 0);
 });
 
-test("rqlite takes lines as rqlite's shell does, and goes on after errors", async () => {
+test("quorlite rqlite reads lines like rqlite's shell, and continues after errors", async () => {
   const lines = [
     'CREATE TABLE moved (id INTEGER PRIMARY KEY, name TEXT)',
     "INSERT INTO moved (name) VALUES ('a'), ('b')",
@@ -222,7 +222,7 @@ test("rqlite takes lines as rqlite's shell does, and goes on after errors", asyn
   assert.match(nobody.stdout, /^ERR! Unable to connect to rqlited at http:.* - is it running\? /);
 });
 
-test('all of a long output arrives, however slowly it is read', async () => {
+test('long output is not truncated when the reader is slow', async () => {
   const { code, stdout } = await shell([
     '--mode',
     'list',

@@ -20,7 +20,7 @@ export interface Result {
 /** A statement as tests write it: its text, or its text and values. */
 export type Said = string | readonly [string, ...Value[]];
 
-/** A request that wants its results as `parse` reads them. */
+/** Builds a request whose results are in the format that `parse` expects. */
 export function workOf(
   statements: readonly Said[],
   { rows = false, transaction = false }: Partial<Pick<Work, 'rows' | 'transaction'>> = {},
@@ -28,7 +28,7 @@ export function workOf(
   return { statements: statements.map(statementOf), transaction, rows, format: FORMAT };
 }
 
-/** Runs statements in one request and gives their results. */
+/** Runs statements in one request and returns their results. */
 export async function execute(
   database: Database,
   statements: readonly Said[],
@@ -42,7 +42,7 @@ export async function execute(
   return { results: parse(reply.body), index: reply.index };
 }
 
-/** The results of statements that only read, from one state. */
+/** Runs read-only statements on one snapshot and returns their results. */
 export async function read(
   database: Database,
   statements: readonly Said[],
@@ -58,7 +58,7 @@ export async function read(
   return parse(reply.body);
 }
 
-/** The rows of one statement. */
+/** Runs a query and returns its rows. */
 export async function rows(
   database: Database,
   statement: Said,
@@ -79,7 +79,7 @@ function parse(body: Uint8Array): readonly Result[] {
   return JSON.parse(`[${new TextDecoder().decode(body)}]`) as Result[];
 }
 
-/** Fails unless all nodes answer with the same digest, and hold the same pages on their disks. */
+/** Asserts that all nodes report the same digest and have the same pages on disk. */
 export async function requireEqual(database: Database): Promise<void> {
   for (const full of [false, true]) {
     const { nodes } = await database.verify({ timeoutMs: 30_000, full });

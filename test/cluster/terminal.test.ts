@@ -7,7 +7,7 @@ import { runProgram } from './program.ts';
 import { missingTmux, Terminal } from './terminal.ts';
 
 const missing = await missingTmux();
-/** Where everything has to be tested, a missing program is a failure. */
+/** Without tmux the tests are skipped, except in CI, where they fail. */
 const skip = missing !== null && (process.env['CI'] ?? '') === '' ? missing : false;
 
 let cluster: LocalCluster;
@@ -31,7 +31,7 @@ after(async () => {
   await cluster[Symbol.asyncDispose]();
 });
 
-/** Rows without an end. */
+/** A common table expression that produces rows forever. */
 const ENDLESS = 'WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n)';
 
 test('the shell in a terminal: lines, completion, history and .quit', { skip }, async () => {
@@ -62,7 +62,7 @@ test('the shell in a terminal: lines, completion, history and .quit', { skip }, 
   assert.equal(await terminal.ended(), 0);
 });
 
-test('Ctrl-C ends a query, and a write of which nothing happens', { skip }, async () => {
+test('Ctrl-C cancels a query, and rolls back a running write', { skip }, async () => {
   await using terminal = await Terminal.start(['shell', url]);
   await terminal.shows('quorlite>');
   await terminal.type(`${ENDLESS} SELECT count(*) FROM n;`, 'Enter');
@@ -73,7 +73,7 @@ test('Ctrl-C ends a query, and a write of which nothing happens', { skip }, asyn
   await terminal.shows('running for 1 s, Ctrl-C stops it');
   await terminal.type('', 'C-c');
   await terminal.shows('^C\nError: interrupted\nquorlite>');
-  // Others wait for a write that goes on.
+  // This write would block if the cancelled write were still running.
   await terminal.type("INSERT INTO city VALUES (2, 'Bergen');", 'Enter');
   await terminal.shows('1 row affected\nquorlite>');
   await terminal.type('.mode list', 'Enter');
@@ -81,18 +81,14 @@ test('Ctrl-C ends a query, and a write of which nothing happens', { skip }, asyn
   await terminal.shows('city;\n2\nquorlite>');
 });
 
-test(
-  "rqlite's manner in a terminal: its prompt, and lines without a semicolon",
-  { skip },
-  async () => {
-    const { host, port } = new URL(url);
-    await using terminal = await Terminal.start(['rqlite', '-p', port]);
-    await terminal.shows(`${host}>`);
-    await terminal.type('SELECT id FROM city WHERE id = 1', 'Enter');
-    await terminal.shows(`+----+\n| id |\n+----+\n|  1 |\n+----+\n${host}>`);
-    await terminal.type('SELECT missing', 'Enter');
-    await terminal.shows(`Error: no such column: missing\n${host}>`);
-    await terminal.type('exit', 'Enter');
-    assert.equal(await terminal.ended(), 0);
-  },
-);
+test("the rqlite-style shell shows rqlite's prompt and needs no semicolons", { skip }, async () => {
+  const { host, port } = new URL(url);
+  await using terminal = await Terminal.start(['rqlite', '-p', port]);
+  await terminal.shows(`${host}>`);
+  await terminal.type('SELECT id FROM city WHERE id = 1', 'Enter');
+  await terminal.shows(`+----+\n| id |\n+----+\n|  1 |\n+----+\n${host}>`);
+  await terminal.type('SELECT missing', 'Enter');
+  await terminal.shows(`Error: no such column: missing\n${host}>`);
+  await terminal.type('exit', 'Enter');
+  assert.equal(await terminal.ended(), 0);
+});

@@ -9,7 +9,7 @@ import { MAIN } from './program.ts';
 
 const run = promisify(execFile);
 
-/** Why there is no terminal here; null: there is one. */
+/** Returns a reason to skip terminal tests, or null if tmux is installed. */
 export async function missingTmux(): Promise<string | null> {
   try {
     await run('tmux', ['-V']);
@@ -19,7 +19,7 @@ export async function missingTmux(): Promise<string | null> {
   }
 }
 
-/** The program in a terminal of 80 columns, with a tmux server of its own. */
+/** Runs the quorlite CLI in an 80-column terminal, on a private tmux server. */
 export class Terminal implements AsyncDisposable {
   readonly #directory: string;
 
@@ -32,7 +32,7 @@ export class Terminal implements AsyncDisposable {
     const terminal = new Terminal(directory);
     const size = ['-x', '80', '-y', '40'];
     const state = [`XDG_STATE_HOME=${directory}`, 'NO_COLOR=1'];
-    // Its exit code can be asked for after its end.
+    // Keep the pane after the program exits, so that its exit code can be read.
     const stays = ['set-option', '-g', 'remain-on-exit', 'on'];
     const program = ['env', ...state, process.execPath, MAIN, ...args];
     await terminal.#tmux(
@@ -48,19 +48,19 @@ export class Terminal implements AsyncDisposable {
     return terminal;
   }
 
-  /** Types text; what it ends with, such as `Enter`, is the name of a key. */
+  /** Types `text`, then presses the named `keys`, such as `Enter`. */
   async type(text: string, ...keys: readonly string[]): Promise<void> {
-    // tmux takes a semicolon at the end of an argument for the end of its command.
+    // Escape a trailing semicolon, which tmux would treat as a command separator.
     if (text !== '') await this.#tmux('send-keys', '-l', '--', text.replace(/;$/, String.raw`\;`));
     if (keys.length > 0) await this.#tmux('send-keys', ...keys);
   }
 
-  /** What stands on the screen now. */
+  /** Returns the current screen content. */
   async screen(): Promise<string> {
     return (await this.#tmux('capture-pane', '-p')).trimEnd();
   }
 
-  /** What stands on the screen, once that ends with `end`. */
+  /** Waits until the screen content ends with `end`, and returns it. */
   async shows(end: string): Promise<string> {
     let screen = '';
     const look = async (): Promise<string | null> => {
@@ -74,7 +74,7 @@ export class Terminal implements AsyncDisposable {
     }
   }
 
-  /** The exit code of the program, once it has ended. */
+  /** Waits for the program to exit and returns its exit code. */
   async ended(): Promise<number> {
     const format = '#{pane_dead} #{pane_dead_status}';
     return until('the end of the program', async () => {

@@ -15,7 +15,7 @@ import {
 import { until } from './nodes.ts';
 import { Program } from './program.ts';
 
-/** Answer to a request over HTTPS. */
+/** An HTTPS response. */
 interface Answer {
   readonly status: number;
   readonly location: string;
@@ -25,7 +25,7 @@ interface Answer {
 const HOST = '127.0.0.1';
 const CLIENT: CertificateOptions = { commonName: 'app' };
 
-/** Processes that are one cluster, with mutual TLS for clients and between nodes. */
+/** A cluster of processes that use mutual TLS for clients and peers. */
 class SecureCluster implements AsyncDisposable {
   readonly authority = new Authority('cluster');
   readonly folder = new CertificateFolder();
@@ -38,7 +38,7 @@ class SecureCluster implements AsyncDisposable {
     this.ports = ports;
   }
 
-  /** Starts node `at`; its certificate is from `by`, and says `says`. */
+  /** Starts node `at` with a certificate issued by `by` that has the fields in `says`. */
   start(
     at: number,
     options: readonly string[],
@@ -73,7 +73,7 @@ class SecureCluster implements AsyncDisposable {
     return `${HOST}:${this.ports[2 * at + kind] ?? 0}`;
   }
 
-  /** Asks node `at` as a client with a certificate. */
+  /** Sends a request to node `at` with a client certificate. */
   async ask(at: number, target: string, body: string | null = null): Promise<Answer> {
     const asked = request(`https://${this.address(at, 0)}${target}`, {
       method: body === null ? 'GET' : 'POST',
@@ -89,7 +89,7 @@ class SecureCluster implements AsyncDisposable {
     return { status: response.statusCode ?? 0, location: response.headers.location ?? '', text };
   }
 
-  /** The common name of the certificate that node `at` shows to clients. */
+  /** Returns the common name of the certificate that node `at` presents to clients. */
   async shown(at: number): Promise<unknown> {
     const [host, port] = this.address(at, 0).split(':');
     const options = { host, port: Number(port), ca: this.authority.cert, ...this.#client };
@@ -106,7 +106,7 @@ class SecureCluster implements AsyncDisposable {
   }
 }
 
-test('three nodes with mutual TLS are a cluster, and strangers stay outside', async () => {
+test('three nodes form a cluster over mutual TLS and reject untrusted certificates', async () => {
   await using cluster = new SecureCluster(await findFreePorts(10));
   const founders = [0, 1, 2];
   const join = founders.map((at) => cluster.address(at, 1)).join();
@@ -143,7 +143,7 @@ test('three nodes with mutual TLS are a cluster, and strangers stay outside', as
   assert.equal(Object.keys(JSON.parse((await cluster.ask(0, '/nodes')).text)).length, 3);
 });
 
-test('a certificate that is replaced is shown from then on, without a restart', async () => {
+test('a replaced certificate is used without a restart', async () => {
   await using cluster = new SecureCluster(await findFreePorts(2));
   await cluster.start(0, []).prints(/ serves /);
   assert.equal(await cluster.shown(0), 'n0');
@@ -151,7 +151,7 @@ test('a certificate that is replaced is shown from then on, without a restart', 
   await until('the new one', async () => ((await cluster.shown(0)) === 'renewed' ? true : null));
 });
 
-test('a node says what is wrong with its certificate, and does not start', async () => {
+test('a node with an invalid certificate reports the problem and does not start', async () => {
   await using cluster = new SecureCluster(await findFreePorts(2));
   const missing = path.join(cluster.folder.path, 'missing.crt');
   const node = cluster.start(0, ['--http-cert', missing]);

@@ -1,4 +1,4 @@
-/** Transactions over several requests: any node takes them, and the leader executes them. */
+/** Tests interactive transactions, which any node accepts and the leader executes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -22,7 +22,7 @@ class Session {
     this.#database = database;
   }
 
-  /** Gives the results as text. */
+  /** Runs statements and returns their results as text. */
   async run(...texts: readonly string[]): Promise<string> {
     const request: WriteRequest = {
       work: workOf(texts, { rows: true }),
@@ -66,7 +66,7 @@ test('a transaction sees its own changes, others see them after COMMIT', async (
   await requireEqual(leader);
 });
 
-test('writers wait for a transaction, and none hears that something is locked', async () => {
+test('writers wait for an open transaction instead of getting a lock error', async () => {
   const { cluster, leader, followers } = await started();
   await using _ = cluster;
   const sessions = [leader, ...followers, leader, leader].map((database) => new Session(database));
@@ -83,7 +83,7 @@ test('writers wait for a transaction, and none hears that something is locked', 
   assert.deepEqual(await rows(leader, 'SELECT b FROM t'), [[50]]);
 });
 
-test('a client that leaves holds up the others until its limit, and learns why', async () => {
+test('an abandoned transaction blocks writers until it times out with an error', async () => {
   const { cluster, leader, followers } = await started({ idleMs: 300, totalMs: 900 });
   await using _ = cluster;
   const session = new Session(followers[0] ?? leader);
@@ -104,7 +104,7 @@ test('a client that leaves holds up the others until its limit, and learns why',
   assert.deepEqual(await rows(leader, 'SELECT b FROM t'), [[2]]);
 });
 
-test('the name of a transaction works once, and an invented one never', async () => {
+test('a transaction handle is valid for one request, and a forged one is rejected', async () => {
   const { cluster, leader, followers } = await started();
   await using _ = cluster;
   const session = new Session(leader);
@@ -128,7 +128,7 @@ test('the name of a transaction works once, and an invented one never', async ()
   assert.deepEqual(await rows(leader, COUNT), [[1]]);
 });
 
-test('a client that lost a reply can end its transaction by an older name', async () => {
+test('a client that lost a reply can end its transaction with an older handle', async () => {
   const { cluster, leader, followers } = await started();
   await using _ = cluster;
   for (const database of [leader, ...followers]) {
@@ -137,7 +137,7 @@ test('a client that lost a reply can end its transaction by an older name', asyn
     const { name } = session;
     await session.run('INSERT INTO t (b) VALUES (1)');
     database.abandon(name ?? '');
-    // It does not wait for the idle limit.
+    // The next write must not have to wait for the idle timeout.
     const startedMs = performance.now();
     await execute(leader, ['INSERT INTO t (b) VALUES (2)']);
     assert(performance.now() - startedMs < 4000);
@@ -150,7 +150,7 @@ for (const [what, texts] of [
   ['first', ['BEGIN IMMEDIATE', ENDLESS]],
   ['second', [ENDLESS]],
 ] as const) {
-  test(`the ${what} request of a transaction ends when its client leaves`, async () => {
+  test(`the ${what} request of a transaction is cancelled on disconnect`, async () => {
     const { cluster, leader, followers } = await started();
     await using _ = cluster;
     for (const database of [leader, ...followers]) {
@@ -158,7 +158,7 @@ for (const [what, texts] of [
       await session.run('INSERT INTO t (b) VALUES (0)');
       if (what === 'second') await session.run('BEGIN IMMEDIATE', 'DELETE FROM t');
       const running = session.run(...texts);
-      // The leader has begun with it when it has answered what came later.
+      // Once this later query returns, the leader has started the request above.
       await rows(database, 'SELECT 1');
       const other = execute(leader, ['INSERT INTO t (b) VALUES (1)']);
       session.reader.leave();
@@ -170,7 +170,7 @@ for (const [what, texts] of [
   });
 }
 
-test('a transaction whose leader stops leaves no trace, and its client hears so', async () => {
+test('a transaction is rolled back with an error when its leader stops', async () => {
   const { cluster, followers } = await started();
   await using _ = cluster;
   const [follower] = followers;
@@ -184,7 +184,7 @@ test('a transaction whose leader stops leaves no trace, and its client hears so'
   assert.match(await session.run(COUNT), /\[\[0\]\]/);
 });
 
-test('a transaction that only reads sees one state on any node, and holds up nobody', async () => {
+test('a read-only transaction sees one snapshot on any node and blocks no writes', async () => {
   const { cluster, leader, followers } = await started();
   await using _ = cluster;
   await execute(leader, ['INSERT INTO t (b) VALUES (1)']);
@@ -203,7 +203,7 @@ test('a transaction that only reads sees one state on any node, and holds up nob
       const first = await read(COUNT, null, true);
       await execute(leader, ['INSERT INTO t (b) VALUES (1)']);
       const second = await read(COUNT, first.transaction, true);
-      // On a thread.
+      // This query is expensive enough to run on a worker thread.
       const third = await read(`${COUNT}, (SELECT randomblob(99999))`, second.transaction, true);
       const fourth = await read(COUNT, third.transaction, false);
       assert.equal(fourth.transaction, null);

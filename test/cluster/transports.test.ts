@@ -56,7 +56,7 @@ for (const name of TRANSPORT_NAMES) {
   });
 }
 
-// With QUORLITE_TEST_BUILT=1 it uses `dist`, as users do.
+// With QUORLITE_TEST_BUILT=1, this test imports the built package from `dist`.
 test('the transport of docs/transports.md passes the published suite', async () => {
   const blocks = readFileSync('docs/transports.md', 'utf8').matchAll(/```js\n(.*?)```/gs);
   const program = [...blocks]

@@ -17,14 +17,14 @@ import { until } from './nodes.ts';
 import { MAIN, Program, runProgram } from './program.ts';
 import { missingTmux, Terminal } from './terminal.ts';
 
-/** Asks a node; `as` is `NAME:PASSWORD` or a token. */
+/** Sends a request to a node. `as` is `NAME:PASSWORD` or a token. */
 type Ask = (
   as: string | null,
   request: string,
   body?: unknown,
 ) => Promise<{ readonly status: number; readonly text: string }>;
 
-/** A node that nobody has used yet. */
+/** Calls `run` with a new, empty node. */
 async function withNode(run: (ask: Ask, base: string) => Promise<void>): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'quorlite-users-'));
   const free = '127.0.0.1:0';
@@ -51,7 +51,7 @@ async function withNode(run: (ask: Ask, base: string) => Promise<void>): Promise
   }
 }
 
-test('users of the catalog: everybody is asked from the first one on', async () => {
+test('authentication is required as soon as the first user is created', async () => {
   await withNode(async (ask) => {
     const setUp = [
       'CREATE TABLE city(name)',
@@ -88,7 +88,7 @@ test('users of the catalog: everybody is asked from the first one on', async () 
   });
 });
 
-test('a request that may write does not tell whether a table is there', async () => {
+test('a write request does not reveal whether a forbidden table exists', async () => {
   await withNode(async (ask) => {
     await ask(null, 'POST /db/execute', ['CREATE TABLE city(name)', 'CREATE TABLE secret(word)']);
     await ask(null, 'PUT /users/root', { password: 'r', perms: ['all'] });
@@ -105,7 +105,7 @@ test('a request that may write does not tell whether a table is there', async ()
   });
 });
 
-test('who may not see the databases does not learn their names', async () => {
+test('a user who may not list databases cannot learn their names', async () => {
   await withNode(async (ask, base) => {
     await ask(null, 'PUT /databases/payroll');
     await ask(null, 'PUT /users/root', { password: 'r', perms: ['all'] });
@@ -123,7 +123,7 @@ test('who may not see the databases does not learn their names', async () => {
   });
 });
 
-test('transactions of a reader of one table leave room, and end with its rights', async () => {
+test("a restricted user's transactions are limited, and end when rights are revoked", async () => {
   await withNode(async (ask) => {
     await ask(null, 'POST /db/execute', ['CREATE TABLE city(name)', 'CREATE TABLE draft(word)']);
     await ask(null, 'PUT /users/root', { password: 'r', perms: ['all'] });
@@ -146,7 +146,7 @@ test('transactions of a reader of one table leave room, and end with its rights'
   });
 });
 
-test('a reader who changes a baton of Hrana still cannot write', async () => {
+test('a read-only user cannot write by tampering with a Hrana baton', async () => {
   await withNode(async (ask) => {
     await ask(null, 'POST /db/execute', ['CREATE TABLE city (name TEXT)']);
     await ask(null, 'PUT /users/root', { password: 'r', perms: ['all'] });
@@ -164,7 +164,7 @@ test('a reader who changes a baton of Hrana still cannot write', async () => {
   });
 });
 
-/** Sends statements over Hrana, to go on with `baton`. */
+/** Sends statements over Hrana, continuing the stream identified by `baton`. */
 async function runAs(
   ask: Ask,
   as: string,
@@ -179,7 +179,7 @@ async function runAs(
   };
 }
 
-/** What a client is told that opens a stream over WebSocket, or why it gets no connection. */
+/** Opens a stream over WebSocket. Returns the server's response or the connection error. */
 async function openStream(base: string, database: string, as?: string): Promise<string> {
   const options = as === undefined ? {} : { auth: as };
   const socket = new WebSocket(`${base}/?db=${database}`.replace('http', 'ws'), 'hrana3', options);
@@ -236,7 +236,7 @@ async function readsOneTable(ask: Ask, as: string): Promise<void> {
   assert.doesNotMatch(said.join(), /xyzzy|secret/);
 }
 
-/** Nodes that nobody has used yet. */
+/** Starts a new, empty cluster. */
 async function startCluster(nodes: number, more: readonly string[] = []): Promise<LocalCluster> {
   const events = { onLine: () => undefined, onExit: () => undefined };
   const args = ['--log-level', 'error', ...more];
@@ -245,12 +245,12 @@ async function startCluster(nodes: number, more: readonly string[] = []): Promis
   return cluster;
 }
 
-test('nodes that start again let nobody in who may not, with the others or without', async () => {
+test('restarted nodes reject unauthorized clients, with or without a quorum', async () => {
   await using cluster = await startCluster(3);
   const [first = ''] = cluster.urls;
   await using anonymous = connect({ nodes: [first] });
   await anonymous.batch(['CREATE TABLE secret (word TEXT)', "INSERT INTO secret VALUES ('xyzzy')"]);
-  // What a node without the others has when it starts again is as old as its file.
+  // A node restarted without its peers sees only its database file, so write the data there.
   await fetch(`${first}/snapshot`, { method: 'POST' });
   await anonymous.users.add('root', { password: 'r', perms: ['all'] });
   const read = '/db/query?level=none&q=SELECT+word+FROM+secret';
@@ -286,7 +286,7 @@ test('a request to a node that has not joined yet gets no rights in the cluster'
   const [, base = ''] = await late.prints(/serves (http:\/\/\S+)/);
   const request = httpRequest(`${base}/users/eve`, { method: 'PUT' });
   const answered = once(request, 'response') as Promise<[IncomingMessage]>;
-  // The answer may come before the end of the body, which nobody takes then.
+  // Ignore write errors: the server may respond before it has read the whole body.
   request.on('error', () => undefined);
   request.write('{"password":"e",');
   assert.equal((await fetch(`${base}/status`)).status, 200);
@@ -302,7 +302,7 @@ test('a request to a node that has not joined yet gets no rights in the cluster'
   );
 });
 
-/** What a node answers as soon as it does not say any more that it is starting. */
+/** Polls `url` until the node has finished starting, and returns the response. */
 async function askUntilReady(url: string): Promise<Response> {
   return await until('a node that is ready', async () => {
     const response = await fetch(url).catch(() => null);
@@ -346,7 +346,7 @@ test('quorlite user: the commands of docs/security.md do what it says, on all no
   await assert.rejects(app.query`SELECT name FROM city`, { code: 'unauthorized' });
 });
 
-test('quorlite user: what cannot be done is refused, and changes nothing', async () => {
+test('quorlite user: invalid changes are rejected and have no effect', async () => {
   await using cluster = await startCluster(1);
   const user = async (line: string, stdin = ''): Promise<string> => {
     const ended = await runProgram(
@@ -370,31 +370,27 @@ test('quorlite user: what cannot be done is refused, and changes nothing', async
 });
 
 const missing = await missingTmux();
-/** Where everything has to be tested, a missing program is a failure. */
+/** Without tmux the tests are skipped, except in CI, where they fail. */
 const skip = missing !== null && (process.env['CI'] ?? '') === '' ? missing : false;
 
-test(
-  'quorlite user: passwords are typed in a terminal that does not show them',
-  { skip },
-  async () => {
-    await using cluster = await startCluster(1);
-    const [url = ''] = cluster.urls;
-    const add = async (...typed: readonly string[]): Promise<string> => {
-      const args = ['user', 'add', 'root', '--allow', 'all', '--url', url];
-      await using terminal = await Terminal.start(args);
-      await terminal.shows('New password of root:');
-      for (const line of typed) await terminal.type(line, 'Enter');
-      await terminal.ended();
-      return await terminal.screen();
-    };
-    assert.match(await add('s3cret', 's3cred'), /: the passwords do not match$/m);
-    const screen = await add('s3cret', 's3cret');
-    assert.doesNotMatch(screen, /s3cret/);
-    assert.match(screen, /^Once more:\nroot logs in with a password\n/m);
-    await using terminal = await Terminal.start(['user', 'list', '--url', url, '--user', 'root']);
-    await terminal.shows('Password of root:');
-    await terminal.type('s3cret', 'Enter');
-    assert.equal(await terminal.ended(), 0);
-    assert.match(await terminal.screen(), /^root logs in with a password\n/m);
-  },
-);
+test('quorlite user: passwords typed in a terminal are not echoed', { skip }, async () => {
+  await using cluster = await startCluster(1);
+  const [url = ''] = cluster.urls;
+  const add = async (...typed: readonly string[]): Promise<string> => {
+    const args = ['user', 'add', 'root', '--allow', 'all', '--url', url];
+    await using terminal = await Terminal.start(args);
+    await terminal.shows('New password of root:');
+    for (const line of typed) await terminal.type(line, 'Enter');
+    await terminal.ended();
+    return await terminal.screen();
+  };
+  assert.match(await add('s3cret', 's3cred'), /: the passwords do not match$/m);
+  const screen = await add('s3cret', 's3cret');
+  assert.doesNotMatch(screen, /s3cret/);
+  assert.match(screen, /^Once more:\nroot logs in with a password\n/m);
+  await using terminal = await Terminal.start(['user', 'list', '--url', url, '--user', 'root']);
+  await terminal.shows('Password of root:');
+  await terminal.type('s3cret', 'Enter');
+  assert.equal(await terminal.ended(), 0);
+  assert.match(await terminal.screen(), /^root logs in with a password\n/m);
+});

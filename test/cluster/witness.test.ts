@@ -13,7 +13,7 @@ const BACKUP = {
   timeoutMs: 5000,
 } as const;
 
-/** Nodes 0 and 1 with data, and node 2, a witness that has its vote. */
+/** Starts two data nodes (0 and 1) and a voting witness (2). */
 async function withWitness(): Promise<TestCluster> {
   const cluster = await TestCluster.start(2);
   const join = [0, 1].map((at) => cluster.peerAddress(at));
@@ -72,7 +72,7 @@ test('two data nodes and a witness survive the loss of either data node', async 
   await requireEqual(await cluster.node(1).databases.find('copy'));
 });
 
-test('a witness alone answers nothing', async () => {
+test('a witness cannot serve requests without a data node', async () => {
   await using cluster = await withWitness();
   await execute(cluster.node(2).database, ['CREATE TABLE t (a)']);
   await Promise.all([0, 1].map((at) => cluster.stop(at)));
@@ -85,7 +85,7 @@ test('a witness alone answers nothing', async () => {
   await Promise.all(requests.map((one) => assert.rejects(one, { code: 'no-leader' })));
 });
 
-test('a node is a witness from its beginning, and never founds a cluster', async () => {
+test('a witness cannot change its role or bootstrap a cluster', async () => {
   await using cluster = await withWitness();
   await cluster.stop(2);
   const refusal = { code: 'configuration', message: /this node joined as witness/ };
@@ -104,7 +104,7 @@ test('a node is a witness from its beginning, and never founds a cluster', async
   assert.match((await another.stopped)?.message ?? '', /one witness at most, and n3 is one/);
 });
 
-test('quorlite recover on a witness brings back a database whose whole log it has', async () => {
+test('quorlite recover on a witness restores a database from its complete log', async () => {
   await using cluster = await withWitness();
   await execute(cluster.node(2).database, ['CREATE TABLE t (a)', 'INSERT INTO t VALUES (1)']);
   await Promise.all([0, 1, 2].map((at) => cluster.stop(at)));

@@ -1,6 +1,6 @@
 import type { ApiAnswer, ApiRequest, Statement } from './request.ts';
 
-/** Parsed JSON; numbers are `NumberText`, which keeps `1.0` and `1`, and all digits, apart. */
+/** Parsed JSON. Numbers are kept as text, to preserve all digits and tell `1.0` from `1`. */
 export type Json = null | boolean | string | NumberText | readonly Json[] | JsonObject;
 
 /** A JSON object. */
@@ -21,27 +21,27 @@ export class NumberText {
   }
 }
 
-/** One point in which two answers differ. */
+/** One difference between the responses of quorlite and rqlite. */
 export interface Difference {
   readonly request: ApiRequest;
-  /** `status`, the name of a header, `text`, or a path in the JSON with `*` for positions. */
+  /** The location: `status`, a header name, `text`, or a JSON path with `*` for array indexes. */
   readonly at: string;
-  /** Undefined: it is not there. */
+  /** The value in our response, or undefined if it is absent. */
   readonly ours: Json | undefined;
   readonly theirs: Json | undefined;
-  /** The one whose result it is in; null when it is in none. */
+  /** The statement whose result differs, or null if the difference is outside the results. */
   readonly statement: Statement | null;
-  /** The whole answers. */
+  /** The complete responses. */
   readonly answers: { readonly ours: ApiAnswer; readonly theirs: ApiAnswer };
 }
 
-/** What differs from one moment to the next, wherever it stands: times, positions in the log. */
+/** JSON keys whose values vary between runs: timings and log indexes. */
 const CHANGING = new Set(['time', 'time_s', 'raft_index']);
 
-/** What a node says about itself; columns may have these names, too. */
+/** JSON keys that describe the node itself. Table columns may have the same names. */
 const OWN = new Set(['addr', 'api_addr', 'version']);
 
-/** Compares two answers; empty when they say the same. */
+/** Returns the differences between two responses. */
 export function compare(
   request: ApiRequest,
   answers: { readonly ours: ApiAnswer; readonly theirs: ApiAnswer },
@@ -57,7 +57,7 @@ export function compare(
     found.push({ request, at, ours: one, theirs: other, statement, answers });
   };
   if (ours.status !== theirs.status) {
-    // The rest follows from it.
+    // If the status differs, comparing headers and body adds nothing.
     add('status', `${ours.status} ${ours.body}`, `${theirs.status} ${theirs.body}`);
     return found;
   }
@@ -108,7 +108,7 @@ export function compare(
   return found;
 }
 
-/** JSON with numbers as they were written; undefined when `text` is none. */
+/** Parses JSON, keeping numbers as written. Returns undefined if `text` is not JSON. */
 export function parseExactly(text: string): Json | undefined {
   try {
     return JSON.parse(text, (_, value: unknown, ...context: unknown[]) => {
@@ -116,12 +116,12 @@ export function parseExactly(text: string): Json | undefined {
       return typeof value === 'number' ? new NumberText(source ?? String(value)) : value;
     }) as Json;
   } catch {
-    // Plain text: the caller compares it as it is.
+    // Not JSON. The caller compares it as plain text.
     return undefined;
   }
 }
 
-/** For people, and to compare. */
+/** Formats a value for display and comparison. */
 export function textOf(value: Json | undefined): string {
   if (value === undefined) return 'nothing';
   return value instanceof NumberText ? value.text : JSON.stringify(value);
@@ -136,7 +136,7 @@ export function isObject(value: Json | undefined): value is JsonObject {
   return isThing && !Array.isArray(value) && !(value instanceof NumberText);
 }
 
-/** A JSON text without what changes, to compare how the rest is written. */
+/** Removes timings and log indexes from JSON text, so that the formatting can be compared. */
 function mask(text: string): string {
   return text.replaceAll(/("(?:time|raft_index)": ?)[-+.e\d]+|("time_s": ?)"[^"]*"/g, '$1$2');
 }

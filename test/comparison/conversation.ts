@@ -43,7 +43,7 @@ const MALFORMED = [
   '[["SELECT ?","\\ud800"]]',
 ];
 
-/** The requests of conversation `number`, which begins with an empty database. */
+/** Generates request sequence `number`, which expects an empty database at its start. */
 export function* conversationOf(seed: number, number: number): Generator<ApiRequest> {
   const draw = new Chance(seed).stream(STREAM.client, number);
   const schema = schemaOf(draw);
@@ -55,7 +55,7 @@ export function* conversationOf(seed: number, number: number): Generator<ApiRequ
   for (let at = 0; at < count; at++) {
     const request = requestOf(draw, schema);
     yield request;
-    // rqlite keeps it open when a statement fails before the end: both begin anew.
+    // rqlite leaves the transaction open if a statement fails, so roll back on both systems.
     if (request.statements.some(({ sql }) => /^(?:BEGIN|SAVEPOINT)/.test(sql))) {
       yield dataRequest('/db/execute', [{ sql: 'ROLLBACK', parameters: [] }]);
     }
@@ -86,7 +86,7 @@ function requestOf(draw: Draw, schema: Schema): ApiRequest {
   return dataRequest(targetOf(`/db/${kind}`, query), statements);
 }
 
-/** Positional parameters, named ones, or both; at times one too many or too few. */
+/** Generates a statement with literals or parameters, sometimes one too many or too few. */
 function statementOf(draw: Draw, make: (place: Place) => string): Statement {
   if (draw.percent(40)) return { sql: make(() => literalOf(draw)), parameters: [] };
   const named = new Map<string, string>();
@@ -163,9 +163,9 @@ function otherRequest(draw: Draw): ApiRequest {
     'missing',
   ]);
   const queries = ['', 'pretty', 'nonvoters', 'ver=2', 'noleader', 'sync&timeout=5s', 'timeout=x'];
-  // All of /status is about one program and its machine.
+  // The full /status output is specific to each server, so request only one key.
   const query = path === '/status' ? `key=${key}` : draw.pick(queries);
-  // POST hands leadership over, and there is nobody to take it.
+  // Avoid POST /leader: it transfers leadership, and each cluster has only one node.
   return {
     method: path === '/leader' && method === 'POST' ? 'GET' : method,
     target: targetOf(path, query),

@@ -1,23 +1,23 @@
 import { type Difference, isObject, NumberText, textOf } from './compare.ts';
 import type { Statement } from './request.ts';
 
-/** Differences that have one reason. */
+/** A class of differences with the same cause. */
 export interface DifferenceClass {
   readonly name: string;
-  /** Why the answers differ, and which side is right. */
+  /** Explains why the responses differ. */
   readonly sentence: string;
   readonly includes: (difference: Difference) => boolean;
-  /** The databases may differ from there on, and all later answers. */
+  /** Set if the databases, and so all later responses, may diverge after this difference. */
   readonly spreads?: true;
 }
 
-/** What there is to say about a difference; null: nothing is known of it. */
+/** A difference and its cause. `reason` is null if the cause is unknown. */
 export interface Explained {
   readonly difference: Difference;
   readonly reason: DifferenceClass | null;
 }
 
-/** Finds the reason of each difference of one request, up to one from which others follow. */
+/** Classifies a request's differences, stopping at one that can make the databases diverge. */
 export function explain(differences: readonly Difference[]): readonly Explained[] {
   const explained: Explained[] = [];
   for (const difference of differences) {
@@ -32,7 +32,7 @@ export function explain(differences: readonly Difference[]): readonly Explained[
 const hasBlob = (json: string): boolean =>
   /(?:^|[^\\]":)(?:\[|"[xX]'(?:[\da-fA-F]{2})*'")/.test(json);
 
-/** What may have caused a difference: the texts of the request up to the one it is in. */
+/** Returns the request's statements up to and including the one whose result differs. */
 const before = ({ request, statement }: Difference): readonly Statement[] =>
   statement === null
     ? request.statements
@@ -43,7 +43,7 @@ const errorOf = (value: Difference['ours']): string =>
 
 const withoutComments = (sql: string): string => sql.replaceAll(/\/\*.*?\*\/|--.*/g, '');
 
-/** Every known reason; the first that includes a difference counts. */
+/** All known causes of differences. The first match applies. */
 export const CLASSES: readonly DifferenceClass[] = [
   {
     name: 'raft-index',
@@ -68,7 +68,7 @@ export const CLASSES: readonly DifferenceClass[] = [
   {
     name: 'mixed-parameters',
     sentence:
-      'rqlite counts named parameters as positions, too, and loses values; we fill what is left.',
+      'rqlite counts named parameters as positions, too, and loses values; we bind the rest.',
     includes: (difference) =>
       before(difference).some(
         ({ parameters }) =>
@@ -94,7 +94,7 @@ export const CLASSES: readonly DifferenceClass[] = [
   {
     name: 'empty-last-statement',
     sentence:
-      'An empty statement at the end of a text hides the numbers of the one before from rqlite.',
+      'If the SQL ends with an empty statement, rqlite omits the counts of the previous one.',
     includes: ({ at, statement, theirs }) =>
       /last_insert_id|rows_affected/.test(at) &&
       theirs === undefined &&
@@ -102,7 +102,7 @@ export const CLASSES: readonly DifferenceClass[] = [
   },
   {
     name: 'after-json',
-    sentence: 'rqlite ignores what stands behind the array of statements; we refuse it.',
+    sentence: 'rqlite ignores data after the array of statements; we reject it.',
     includes: ({ request, answers }) =>
       request.body?.endsWith('] x') === true && answers.ours.status === 400,
     spreads: true,
@@ -110,14 +110,14 @@ export const CLASSES: readonly DifferenceClass[] = [
   {
     name: 'pragma',
     sentence:
-      'A PRAGMA that sets something of storage has no effect here and answers with what holds; ' +
-      'rqlite carries it out, or fails.',
+      'A PRAGMA that changes a storage setting has no effect here and returns the current value; ' +
+      'rqlite executes it, or fails.',
     includes: (difference) =>
       before(difference).some(({ sql }) => /PRAGMA (?:synchronous=|journal_mode)/.test(sql)),
   },
   {
     name: 'new-query-parameter',
-    sentence: 'rqlite 8.26 does not know linearizable_timeout yet, and so finds nothing wrong.',
+    sentence: 'rqlite 8.26 does not know linearizable_timeout yet, so it accepts invalid values.',
     includes: ({ answers }) => answers.ours.body.startsWith('linearizable_timeout is not'),
     spreads: true,
   },
@@ -140,7 +140,7 @@ export const CLASSES: readonly DifferenceClass[] = [
   },
   {
     name: 'node-time',
-    sentence: 'rqlite measures how long it takes to ask itself; we ask only others.',
+    sentence: 'An rqlite node also measures the latency to itself; we probe only other nodes.',
     includes: ({ at, ours }) => /\.time(?:_s)?$/.test(at) && ours === undefined,
   },
   {
@@ -155,13 +155,12 @@ export const CLASSES: readonly DifferenceClass[] = [
   },
   {
     name: 'type-of-nothing',
-    sentence: 'rqlite gives empty answers the type JSON; we give nothing no type.',
+    sentence: 'rqlite sends a JSON content type with empty responses; we send none.',
     includes: ({ at, answers }) => at === 'content-type' && answers.ours.body === '',
   },
   {
     name: 'open-transaction',
-    sentence:
-      'rqlite keeps a transaction open that a request began, for everybody; we roll it back.',
+    sentence: 'rqlite leaves an unfinished transaction open for all clients; we roll it back.',
     includes: (difference) =>
       errorOf(difference.ours) === 'cannot rollback - no transaction is active' ||
       before(difference).some(({ sql }) => /^(?:BEGIN|SAVEPOINT)/.test(sql)),
@@ -177,7 +176,7 @@ export const CLASSES: readonly DifferenceClass[] = [
   {
     name: 'end-of-transaction',
     sentence:
-      'COMMIT and ROLLBACK end the transaction that the parameter began for rqlite, ' +
+      'In rqlite, COMMIT and ROLLBACK end the transaction started by ?transaction, ' +
       'and the request fails; we refuse the statement.',
     includes: ({ answers }) => answers.theirs.body.includes('cannot commit - no transaction'),
     spreads: true,
@@ -192,8 +191,8 @@ export const CLASSES: readonly DifferenceClass[] = [
   {
     name: 'text-of-several',
     sentence:
-      'Of a text with several statements, rqlite takes the first to tell whether it gives rows; ' +
-      'we look at each, and answer with the result of the last.',
+      'Given several statements, rqlite checks only the first to decide whether to return rows; ' +
+      'we check each, and return the result of the last.',
     includes: (difference) =>
       before(difference).some(({ sql }) => /;\s*[^\s;]/.test(withoutComments(sql))),
     spreads: true,
@@ -227,7 +226,7 @@ export const CLASSES: readonly DifferenceClass[] = [
   {
     name: 'time-out-of-range',
     sentence:
-      'An integer in a column of times that is no date: rqlite overflows and shows a wrong one, ' +
+      'For an out-of-range integer in a date column, rqlite overflows and shows a wrong date; ' +
       'we show the number.',
     includes: ({ ours, theirs }) =>
       ours instanceof NumberText && /^"[-\d]+T[\d:.]+Z"$/.test(textOf(theirs)),
@@ -235,7 +234,7 @@ export const CLASSES: readonly DifferenceClass[] = [
   {
     name: 'blob-without-type',
     sentence:
-      'rqlite 8.26 takes a blob for text where no type is declared; later versions and we do not.',
+      'rqlite 8.26 treats a blob as text where no type is declared; later versions and we do not.',
     includes: ({ at, ours, theirs }) =>
       /\.types\./.test(at)
         ? ours === 'blob' && theirs === 'text'
@@ -244,8 +243,8 @@ export const CLASSES: readonly DifferenceClass[] = [
   {
     name: 'empty-rows',
     sentence:
-      'In associative form, results without rows say [], null or nothing, by whether SQLite ' +
-      'calls their statement a read at that moment.',
+      'In associative form, empty rows are [], null or absent, depending on whether SQLite ' +
+      'considers the statement read-only at that moment.',
     includes: ({ at, ours, theirs }) =>
       at === 'results.*.rows' &&
       ['[] nothing', '[] null'].includes([textOf(ours), textOf(theirs)].sort().join(' ')),
@@ -253,8 +252,8 @@ export const CLASSES: readonly DifferenceClass[] = [
   {
     name: 'old-numbers',
     sentence:
-      'A statement that inserts nothing repeats numbers of an earlier one on its connection; ' +
-      'ours may have been another one.',
+      'A statement that inserts nothing reports the counts of an earlier one on its connection; ' +
+      'we may have used a different connection.',
     includes: ({ at, statement }) => {
       const sql = statement?.sql ?? '';
       const inserts = /INSERT INTO [tu]\([^)]*\) VALUES(?!.*ON CONFLICT)|REPLACE/.test(sql);
@@ -263,24 +262,24 @@ export const CLASSES: readonly DifferenceClass[] = [
   },
   {
     name: 'real-as-text',
-    sentence: 'A REAL that becomes a text has 15 digits in SQLite 3.45 of rqlite, and 17 in ours.',
+    sentence: 'A REAL converted to text has 15 digits in rqlite (SQLite 3.45), and 17 here.',
     includes: ({ ours, theirs }) => roundReals(textOf(ours)) === roundReals(textOf(theirs)),
     spreads: true,
   },
   {
     name: 'explain',
-    sentence: 'The columns of EXPLAIN QUERY PLAN are those of each version of SQLite.',
+    sentence: 'The columns of EXPLAIN QUERY PLAN depend on the SQLite version.',
     includes: ({ statement }) => statement?.sql.includes('EXPLAIN') === true,
   },
 ];
 
-/** The bytes of a blob in one of its two forms; null when it is none. */
+/** Decodes a blob from base64 or a byte array. Returns null for any other value. */
 function bytesOf(value: Difference['ours']): Buffer | null {
   if (typeof value === 'string') return Buffer.from(value, 'base64');
   return Array.isArray(value) ? Buffer.from(value.map((byte) => Number(textOf(byte)))) : null;
 }
 
-/** With 14 digits of each REAL; in contents, integers stand in quotes and REALs do not. */
+/** Rounds each REAL to 14 digits. Integers are not affected, because dumps put them in quotes. */
 function roundReals(text: string): string {
   const real = /\d+\.\d+(?:e[-+]\d+)?|(?<=[[,]-?)\d{16,}(?=[,\]])/g;
   return text.replaceAll(real, (digits) => Number(digits).toPrecision(14));

@@ -1,13 +1,13 @@
 import { compare, type Difference } from './compare.ts';
 import { type ApiClient, type ApiRequest, dataRequest } from './request.ts';
 
-/** What conversations change. */
+/** Lists the schema objects that the generated requests can change. */
 const OBJECTS = `
   SELECT type, name, sql FROM sqlite_master WHERE name NOT LIKE 'sqlite%' ORDER BY 2`;
 
 /**
- * Gives a query per table. A REAL is taken as it is, since versions of SQLite write its digits
- * differently; of the rest, `quote` shows the type.
+ * Generates a dump query for each table. `quote` shows each value's type. REAL values are not
+ * quoted, because SQLite versions format them differently.
  */
 const DUMPS = `
   SELECT format('SELECT %s FROM %s ORDER BY 1', group_concat(replace(
@@ -15,16 +15,16 @@ const DUMPS = `
   FROM sqlite_master m JOIN pragma_table_info(m.name) c
   WHERE m.type = 'table' AND m.name NOT LIKE 'sqlite%' GROUP BY m.name ORDER BY m.name`;
 
-/** Statements without an effect of their own repeat what the last INSERT counted; this is it. */
+/** Resets the last rowid and change count, which statements that change nothing also report. */
 const SAME_NUMBERS = [
   'CREATE TABLE IF NOT EXISTS first(id INTEGER PRIMARY KEY)',
   'REPLACE INTO first VALUES (1)',
 ];
 
-/** Rows of a result, as far as they are needed here. */
+/** The rows of a result. */
 type Rows = readonly (readonly string[])[];
 
-/** The two nodes; everything is asked of both. */
+/** A quorlite node and an rqlite node that receive the same requests. */
 export class Pair {
   readonly #ours: ApiClient;
   readonly #theirs: ApiClient;
@@ -34,7 +34,7 @@ export class Pair {
     this.#theirs = theirs;
   }
 
-  /** The differences between their answers to one request, and between their databases after it. */
+  /** Sends a request to both nodes. Returns differences in their responses and their data. */
   async ask(request: ApiRequest): Promise<readonly Difference[]> {
     const [ours, theirs] = await Promise.all([this.#ours.ask(request), this.#theirs.ask(request)]);
     const answers = { ours, theirs };
@@ -51,7 +51,7 @@ export class Pair {
   }
 }
 
-/** Where a difference is when the databases hold something else. */
+/** The value of `Difference.at` when the database contents differ. */
 export const CONTENT = 'content';
 
 async function clear(client: ApiClient): Promise<void> {

@@ -2,7 +2,7 @@ import { Agent, request } from 'node:http';
 
 import type { Target } from '../../bench/load/connection.ts';
 
-/** A request that both systems get, byte by byte the same. */
+/** A request that is sent unchanged to both systems. */
 export interface ApiRequest {
   readonly method: string;
   /** Path and query string. */
@@ -18,7 +18,7 @@ export interface Statement {
   readonly parameters: readonly string[];
 }
 
-/** What came back. */
+/** An HTTP response. */
 export interface ApiAnswer {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
@@ -39,7 +39,7 @@ export function dataRequest(target: string, statements: readonly Statement[]): A
   return { method: 'POST', target, contentType: 'application/json', body, statements };
 }
 
-/** One client of one node. */
+/** An HTTP client for one node. */
 export class ApiClient implements Disposable {
   readonly #target: Target;
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 1 });
@@ -48,7 +48,7 @@ export class ApiClient implements Disposable {
     this.#target = target;
   }
 
-  /** @throws {Error} when no answer comes */
+  /** Sends a request and returns the response. @throws {Error} if there is no response */
   async ask(asked: ApiRequest): Promise<ApiAnswer> {
     const { method, target: path, contentType, body } = asked;
     const { promise, resolve, reject } = Promise.withResolvers<ApiAnswer>();
@@ -87,7 +87,7 @@ export class ApiClient implements Disposable {
   }
 }
 
-/** The request as a command for a shell. */
+/** Formats the request as a curl command. */
 export function curlOf({ method, target, contentType, body }: ApiRequest): string {
   const words = ['curl -si'];
   if (method !== 'GET') words.push(`-X ${method}`);

@@ -3,8 +3,8 @@ import type { Pair } from './pair.ts';
 import { type ApiRequest, dataRequest } from './request.ts';
 
 /**
- * The shortest conversation found that still ends with a difference like this one: as few requests
- * and statements as possible.
+ * Minimizes a request sequence: removes requests and statements as long as the same kind of
+ * difference still occurs.
  */
 export async function shrink(
   pair: Pair,

@@ -2,10 +2,10 @@ import type { Draw } from '../../sim/random.ts';
 import type { Schema, Table } from './tables.ts';
 import { literalOf } from './values.ts';
 
-/** Gives a value for a place in a statement: a literal, or a parameter that it notes down. */
+/** Returns SQL for a value: either a literal, or a placeholder whose parameter it records. */
 export type Place = () => string;
 
-/** A statement that may write. */
+/** Generates a random statement that may write. */
 export function writeOf(draw: Draw, schema: Schema, place: Place): string {
   const table = draw.pick(schema.tables);
   const { name, columns } = table;
@@ -60,7 +60,7 @@ function definitionOf(draw: Draw, { name, columns: [column = 'a'] }: Table): str
   ]);
 }
 
-/** A statement that only reads. */
+/** Generates a random read-only statement. */
 export function readOf(draw: Draw, { tables }: Schema, place: Place): string {
   const [one, two] = draw.percent(50) ? tables : [tables[1], tables[0]];
   const { name } = one;
@@ -138,7 +138,7 @@ function expressionOf(draw: Draw, { columns }: Table): string {
   ]);
 }
 
-/** Texts that are no statement, or not one that can succeed. */
+/** SQL that is malformed or fails when executed. */
 const BROKEN = [
   'SELEC 1',
   'SELECT',
@@ -163,7 +163,7 @@ const BROKEN = [
   'ROLLBACK',
 ];
 
-/** What a text that reads may be besides one statement. */
+/** Generates unusual SQL for a read, such as an empty string or several statements. */
 export function oddReadOf(draw: Draw, make: () => string): string {
   switch (draw.below(8)) {
     case 0:
@@ -180,9 +180,9 @@ export function oddReadOf(draw: Draw, make: () => string): string {
 }
 
 /**
- * What a text that writes may be besides one statement. What gives rows gets none of these: rqlite
- * reads for ever, with more and more memory, when a text ends with a comment or an empty
- * statement; and where a read left a transaction open, it goes on reading that old state.
+ * Generates unusual SQL for a write, such as comments or empty statements. It is not used for
+ * queries: rqlite loops forever, using more and more memory, if a query ends with a comment or an
+ * empty statement. It also keeps returning old data if a query leaves a transaction open.
  */
 export function oddWriteOf(draw: Draw, make: () => string): string {
   switch (draw.below(10)) {

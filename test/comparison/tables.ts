@@ -1,14 +1,14 @@
 import type { Draw } from '../../sim/random.ts';
 import { literalOf } from './values.ts';
 
-/** A table that a conversation made. */
+/** A randomly generated table. */
 export interface Table {
   readonly name: string;
-  /** Without the primary key, which is `id`. */
+  /** The column names, except for the primary key `id`. */
   readonly columns: readonly string[];
 }
 
-/** Tables, and the statements that make them. */
+/** Tables and the statements that create them. */
 export interface Schema {
   readonly tables: readonly [Table, Table];
   readonly statements: readonly string[];
@@ -31,7 +31,7 @@ const TYPES = [
   '',
 ];
 
-/** Two tables with columns of any type; some with constraints, an index, a view, a trigger. */
+/** Generates two random tables, sometimes with constraints, an index, a view or a trigger. */
 export function schemaOf(draw: Draw): Schema {
   const [first, second] = [tableOf(draw, 't'), tableOf(draw, 'u')];
   const statements = [first.sql, second.sql];

@@ -44,7 +44,7 @@ const TEXTS = [
 ];
 const BLOBS = ['', '00', 'ff', '48656c6c6f', 'c3a9', '00010203040506070809'];
 
-/** A literal of SQL. */
+/** Generates a random SQL literal. */
 export function literalOf(draw: Draw): string {
   switch (draw.below(12)) {
     case 0:
@@ -65,9 +65,9 @@ export function literalOf(draw: Draw): string {
   }
 }
 
-/** A parameter as it stands in a JSON body. */
+/** Generates a random parameter value as JSON text. */
 export function parameterOf(draw: Draw): string {
-  // Blobs, of which rqlite 8 knows none.
+  // Blob parameters, which rqlite 8.26 does not support.
   if (draw.percent(3)) {
     const bytes = draw.pick(BLOBS);
     return draw.pick([

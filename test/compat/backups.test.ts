@@ -1,4 +1,4 @@
-/** Automatic backups of real nodes, to an S3-compatible service that fails, and back. */
+/** Tests automatic backup and restore with real nodes and an S3-compatible service that fails. */
 
 import assert from 'node:assert/strict';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -17,7 +17,7 @@ import { ObjectStorage, skip } from './object-storage.ts';
 /** Large changes take long on a busy machine. */
 const LONG_MS = 60_000;
 
-/** The first part of an upload. */
+/** The size of the first part of a multipart upload. */
 const PART_BYTES = 8 * 1024 * 1024;
 
 const NEVER = new AbortController().signal;
@@ -69,7 +69,7 @@ after(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-/** How many cities the stored backup has; null: there is no backup. */
+/** Returns the number of cities in the stored backup, or null if there is no backup. */
 async function storedCities(): Promise<unknown> {
   const bytes = await storage.read(NAME);
   if (bytes === null) return null;
@@ -86,7 +86,7 @@ async function stores(cities: number): Promise<void> {
   await until(`${cities} cities`, look, LONG_MS);
 }
 
-/** What the leader says of its backups. */
+/** Returns the leader's automatic backup status. */
 async function status(): Promise<Status | null> {
   const leader = await currentLeader(cluster.nodes, NEVER);
   const response = await fetch(`${leader.url}/status?key=auto_backups.databases.main`);
@@ -94,7 +94,7 @@ async function status(): Promise<Status | null> {
   return found.next_upload_time === undefined ? null : (found as Status);
 }
 
-test('what has not changed is not stored again', { skip }, async () => {
+test('an unchanged database is not uploaded again', { skip }, async () => {
   await db.execute`INSERT INTO city VALUES ('Oslo', NULL)`;
   const first = await until('a backup', async () => {
     const now = await status();
@@ -110,7 +110,7 @@ test('what has not changed is not stored again', { skip }, async () => {
   }
 });
 
-test('a service that dies during an upload keeps the old backup', { skip }, async () => {
+test('the old backup survives a storage crash during an upload', { skip }, async () => {
   const hasPart = async (): Promise<true | null> =>
     (await storage.bytes()) > PART_BYTES ? true : null;
   const begun = until('a part', hasPart, LONG_MS);
@@ -125,7 +125,7 @@ test('a service that dies during an upload keeps the old backup', { skip }, asyn
   await until('no error', async () => ((await status())?.last_error === '' ? true : null));
 });
 
-test('the next leader goes on', { skip }, async () => {
+test('backups continue on the next leader', { skip }, async () => {
   const leader = await currentLeader(cluster.nodes, NEVER);
   await leader.kill();
   await db.execute`INSERT INTO city VALUES ('Bodø', NULL)`;
@@ -133,7 +133,7 @@ test('the next leader goes on', { skip }, async () => {
   await heal([leader], NEVER);
 });
 
-test('a new cluster begins with the backup on every node', { skip }, async () => {
+test('a new cluster restores the backup on every node', { skip }, async () => {
   await using restored = await makeCluster('auto-restore', { timeout: '1m' });
   await heal(restored.nodes, NEVER);
   for (const url of restored.urls) {

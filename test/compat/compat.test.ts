@@ -1,6 +1,6 @@
 /**
- * Clients of libSQL and rqlite, unmodified, against three nodes. They are packages of their own:
- * install them with `npm ci --prefix test/compat`.
+ * Runs unmodified libSQL and rqlite clients against three nodes. Install the clients first with
+ * `npm ci --prefix test/compat`.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,4 +1,4 @@
-/** `quorlite/libsql` with the packages that it is made for, where they are installed. */
+/** Tests `quorlite/libsql` with third-party libSQL packages, if they are installed. */
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -11,7 +11,7 @@ import { type LibsqlClient, toLibsql } from '../../src/libsql/index.ts';
 import { LibraryCluster } from '../library/nodes.ts';
 import { clientOf, openClient, skip, useClient } from './clients.ts';
 
-test('libraries for libSQL work on every node within its process', { skip }, async (t) => {
+test('libSQL libraries work in-process on every node', { skip }, async (t) => {
   await using cluster = await LibraryCluster.start(3);
   for (const name of ['libsql', 'drizzle', 'kysely'])
     for (const [at, node] of cluster.nodes.entries())
@@ -20,7 +20,7 @@ test('libraries for libSQL work on every node within its process', { skip }, asy
       });
 });
 
-test('the types are those of libSQL', { skip }, () => {
+test("the types are compatible with libSQL's", { skip }, () => {
   const args = ['node_modules/typescript/bin/tsc', '-p', 'test/compat/clients'];
   const { status, stdout } = spawnSync(process.execPath, args, { encoding: 'utf8' });
   assert.equal(status, 0, stdout);
@@ -30,7 +30,7 @@ type Call = (client: LibsqlClient) => Promise<unknown>;
 
 const INSERT = 'INSERT INTO t (name, n) VALUES (?, ?)';
 
-/** Executed one after the other. */
+/** These calls run in order on the same database. */
 const CALLS: readonly Call[] = [
   (client) => client.execute('CREATE TABLE t (id INTEGER PRIMARY KEY, name Text UNIQUE, n)'),
   (client) => client.execute(INSERT, ['a', 1]),
@@ -74,7 +74,7 @@ const CALLS: readonly Call[] = [
   (client) => client.execute('SELECT * FROM t, u'),
 ];
 
-test('results and errors are those of @libsql/client over HTTP', { skip }, async () => {
+test('results and errors match @libsql/client over HTTP', { skip }, async () => {
   await using cluster = await LibraryCluster.start(1);
   const [port = 0] = await findFreePorts(1);
   const listen = `127.0.0.1:${port}`;
@@ -104,7 +104,7 @@ test('clients use the database that their URL names', { skip }, async () => {
   assert.deepEqual(await db.query(tables), []);
 });
 
-/** What a program can see of a result, or the code of an error. */
+/** Returns the observable fields of a call's result, or its error code. */
 async function outcomeOf(call: Promise<unknown>): Promise<unknown> {
   try {
     const result = await call;

@@ -11,7 +11,7 @@ import { PACKAGES } from './clients.ts';
 
 const PROGRAM = path.join(PACKAGES, 'fauxqs/dist/server.js');
 
-/** Why tests with it cannot run; false: they can. */
+/** The reason to skip object storage tests, or false if the service is installed. */
 export const skip: string | false = existsSync(PROGRAM)
   ? false
   : 'not installed: run npm ci --prefix test/compat';
@@ -20,7 +20,7 @@ export const skip: string | false = existsSync(PROGRAM)
 export class ObjectStorage implements AsyncDisposable {
   readonly url: string;
   readonly #port: number;
-  /** What it stores, which outlives it. */
+  /** The data directory, which is kept across restarts. */
   readonly #directory: string;
   #child: ChildProcess | null = null;
 
@@ -37,7 +37,7 @@ export class ObjectStorage implements AsyncDisposable {
     return storage;
   }
 
-  /** Starts it, for the first time or again. */
+  /** Starts or restarts the service. */
   async start(): Promise<void> {
     const env = {
       ...process.env,
@@ -54,13 +54,13 @@ export class ObjectStorage implements AsyncDisposable {
     );
   }
 
-  /** The content of an object; null: there is none. */
+  /** Returns the content of an object, or null if it does not exist. */
   async read(name: string): Promise<Buffer | null> {
     const response = await fetch(`${this.url}/backups/${name}`);
     return response.ok ? Buffer.from(await response.arrayBuffer()) : null;
   }
 
-  /** How much its files have, those of unfinished uploads too. */
+  /** Returns the total size of the stored files, including unfinished uploads. */
   async bytes(): Promise<number> {
     const files = await readdir(this.#directory);
     const found = await Promise.all(files.map((file) => stat(path.join(this.#directory, file))));

@@ -1,4 +1,4 @@
-/** rqlite-js, unmodified, where it does more than other clients. */
+/** Tests the features of the unmodified rqlite-js client that the other clients lack. */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -17,7 +17,7 @@ interface Results {
   hasError(): boolean;
 }
 
-/** What is used of it here. */
+/** The part of the rqlite-js API that these tests use. */
 interface DataClient {
   execute(sql: Sql, options?: object): Promise<Results>;
   query(sql: Sql, options?: object): Promise<Results>;
@@ -34,7 +34,7 @@ interface Package {
   readonly BackupApiClient: new (hosts: string) => BackupClient;
 }
 
-/** Nobody listens there. */
+/** An address at which no server listens. */
 const NOWHERE = 'http://127.0.0.1:9';
 
 let cluster: LibraryCluster;
@@ -63,7 +63,7 @@ test('rqlite-js reads at every level, and binds parameters', { skip }, async () 
   ];
   for (const level of [undefined, 'weak', 'linearizable', 'strong'])
     assert.deepEqual((await db.query('SELECT * FROM city', { level })).toArray(), rows, level);
-  // This asks one node after the other, and each may be a moment behind.
+  // The client queries the nodes in turn, and each may lag briefly.
   for (const _ of urls)
     await until('the rows', async () => {
       const found = (await db.query('SELECT * FROM city', { level: 'none' })).toArray();
@@ -75,7 +75,7 @@ test('rqlite-js reads at every level, and binds parameters', { skip }, async () 
   assert.deepEqual(second, { error: 'no such column: missing' });
 });
 
-test('rqlite-js follows a redirect, and goes on to the next node', { skip }, async () => {
+test('rqlite-js follows a redirect, and fails over to the next node', { skip }, async () => {
   await cluster.node(0).execute`CREATE TABLE visit (day TEXT)`;
   for (const url of urls) {
     const db = new rqlite.DataApiClient([NOWHERE, url]);
@@ -112,7 +112,7 @@ test(
       .filter((code) => code.includes('await'));
     assert.equal(programs.length, 5);
     const db = cluster.node(0);
-    // The README never makes this table.
+    // The README's examples use this table without creating it.
     await db.execute`CREATE TABLE bar (id INTEGER PRIMARY KEY, name TEXT)`;
     const written: string[] = [];
     const failures: unknown[] = [];

@@ -59,7 +59,7 @@ test("the session in go-craq's README gives the same output", async () => {
   assert.equal(await client('read hello'), '0 key: hello, value: world');
 });
 
-test('the client has these commands and errors', async () => {
+test("the client's commands print the expected output and errors", async () => {
   for (const [line, output] of [
     ['read nothing', "1 key doesn't exist"],
     ['--', '1 No command given.'],
@@ -79,7 +79,7 @@ test('the client has these commands and errors', async () => {
   assert.match(await client(`remove ${A}`), /^1 .*Add a node first/);
 });
 
-test('after kill -9 under writes, each write counts once in every store', async () => {
+test('after kill -9 under load, every store has applied each write once', async () => {
   const memory = new URL('../../src/craq/stores/memory.ts', import.meta.url);
   writeFileSync(module, `export { memoryStore as default } from '${memory.href}';`);
   for (const at of [B, D]) await start(at);

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import type { Item, KeyValue } from '../../src/craq/index.ts';
 
-/** An object as `version:value`. */
+/** Formats an item as `version:value`. */
 export function shown({ version, value }: Item): string {
   return `${version}:${value && Buffer.from(value).toString('latin1')}`;
 }
@@ -20,7 +20,7 @@ export function testOperations(kv: (at: number) => KeyValue): void {
 }
 
 function testValues(kv: (at: number) => KeyValue): void {
-  test('versions grow by one, also over a delete, and values are bytes', async () => {
+  test('versions increase by one, even across a delete, and values are bytes', async () => {
     assert.equal(shown(await kv(0).read('a')), '0:null');
     assert.equal(await kv(0).append('a', Uint8Array.of(0, 255)), 1);
     assert.equal(await kv(1).prepend('a', '\0<'), 2);
@@ -44,7 +44,7 @@ function testValues(kv: (at: number) => KeyValue): void {
     assert.deepEqual((await kv(2).readAll()).map(shown), ['6:']);
   });
 
-  test('only safe decimal integers can be counted', async () => {
+  test('increment and decrement accept only safe decimal integers', async () => {
     assert.equal(await kv(0).decrement('n', 5), -5);
     assert.equal(await kv(2).increment('n', 2 ** 53 - 1), 2 ** 53 - 6);
     assert.equal(await kv(1).increment('n', 5), 2 ** 53 - 1);
@@ -66,7 +66,7 @@ function testValues(kv: (at: number) => KeyValue): void {
     }
   });
 
-  test('keys and values have limits, and a listing goes on after a full page', async () => {
+  test('keys and values have size limits, and a listing continues after a full page', async () => {
     for (const key of ['', 'a\0', '\uD800', 'k'.repeat(1025)]) {
       await assert.rejects(kv(0).write(key, 'x'), /a key is a text/);
     }
@@ -82,7 +82,7 @@ function testValues(kv: (at: number) => KeyValue): void {
 }
 
 function testConcurrency(kv: (at: number) => KeyValue): void {
-  test('a transaction does all or nothing, and reads its own writes', async () => {
+  test('a transaction is atomic and reads its own writes', async () => {
     const add = { kind: 'append', key: '{t}a', value: 'x' } as const;
     const sets = {
       compare: [{ key: '{t}a', version: 0 }],

@@ -93,7 +93,7 @@ test('malformed requests are refused, and a repeated one is applied once', async
   assert.equal(shown(await kv(0).read('once')), '1:x');
 });
 
-test('a node joins from a copy under writes; once removed, it answers nothing', async () => {
+test('a node joins from a snapshot under load, and stops serving once removed', async () => {
   await start(3);
   let count = 0;
   await until('the node to join', async () => {

@@ -27,7 +27,7 @@ after(async () => {
 
 testOperations(kv);
 
-test('chainOf() gives these chains, on which stored data depends', () => {
+test('chainOf() is stable, because stored data depends on it', () => {
   assert.equal(KEYS.map((key) => chainOf(key, 3)).join(''), '101221000101');
   assert.equal(KEYS.map((key) => chainOf(`a{${key}}b`, 4)).join(''), '103223000103');
 });
@@ -37,7 +37,7 @@ test('a transaction over two chains and an unknown service are refused', async (
   await assert.rejects(openKeyValue(remote, 'other'), { code: 'unknown-database' });
 });
 
-test('two clients add a chain under writes, and each write counts once', async () => {
+test('two clients add a chain under load, and each write is applied once', async () => {
   const grown = new AbortController();
   const writers = KEYS.map(async (key, at) => {
     let count = 0;
@@ -56,7 +56,7 @@ test('two clients add a chain under writes, and each write counts once', async (
   assert.equal(added?.chain?.order.length, 2);
 });
 
-test('an interrupted move refuses its keys until it is repeated', async (t) => {
+test('keys of an interrupted move are unavailable until the move is repeated', async (t) => {
   const key = KEYS.find((one) => chainOf(one, 4) === 3) ?? '';
   const version = await kv(0).delete(key);
   const all = await kv(0).readAll();

@@ -3,19 +3,19 @@ import { once } from 'node:events';
 
 import { type Answer, decode, encode } from 'dns-packet';
 
-/** Of a name that there is not, in the last bits of the flags. */
+/** The DNS response code for an unknown name, stored in the lowest bits of the flags. */
 const NXDOMAIN = 3;
 
 /** A DNS server with a few records. */
 export class DnsServer implements AsyncDisposable {
   records: readonly Answer[] = [];
-  /** False: it is silent. */
+  /** Set to false to make the server ignore queries. */
   answers = true;
-  /** Names as they were asked for. */
+  /** The names queried so far. */
   readonly asked: string[] = [];
   readonly #socket = createSocket('udp4');
 
-  /** Port 0: the system chooses. */
+  /** Starts listening. With port 0, the system chooses a free port. */
   async start(port: number): Promise<void> {
     this.#socket.on('message', (message, { address, port }) => {
       const { id, questions = [] } = decode(message);
@@ -40,7 +40,7 @@ export class DnsServer implements AsyncDisposable {
   }
 }
 
-/** A record that names a node. */
+/** Creates an SRV record that points to a node. */
 export function serviceRecord(name: string, target: string, port: number): Answer {
   return { type: 'SRV', name, data: { target, port } };
 }

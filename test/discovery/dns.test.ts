@@ -7,7 +7,7 @@ import { parseDiscovery } from '../../src/discovery/parse.ts';
 import { isolatedTest, run } from '../fault/isolated.ts';
 import { DnsServer, serviceRecord } from './dns-server.ts';
 
-/** The full name of a headless service in Kubernetes, and a configuration that pods have. */
+/** The full name of a Kubernetes headless service. `RESOLVER` is a pod's resolv.conf. */
 const SERVICE = 'quorlite.shop.svc.cluster.local';
 const RESOLVER = `search shop.svc.cluster.local svc.cluster.local
 nameserver 127.0.0.1
@@ -44,12 +44,12 @@ isolatedTest({
       { type: 'AAAA', name: SERVICE, data: 'fd00::1' },
       { type: 'A', name: `quorlite-0.${SERVICE}`, data: '10.0.0.1' },
       serviceRecord(`_quorlite._tcp.${SERVICE}`, `quorlite-0.${SERVICE}`, 4004),
-      // A pod that is gone.
+      // A record for a pod that no longer exists.
       serviceRecord(`_quorlite._tcp.${SERVICE}`, `quorlite-1.${SERVICE}`, 4004),
     ];
     const addresses = ['10.0.0.1:4002', '10.0.0.2:4002'];
     assert.deepEqual(await hosts.find(signal), { addresses, hasSelf: true });
-    // This node has another port.
+    // The SRV record's port differs from this node's, so `hasSelf` is false.
     const other = { addresses: ['10.0.0.1:4004'], hasSelf: false };
     assert.deepEqual(await services.find(signal), other);
     server.records = [{ type: 'AAAA', name: SERVICE, data: 'fd00::1' }];

@@ -24,7 +24,7 @@ function open(key: string, fields: object = { endpoints: [etcd.address] }): Disc
 
 testStore(open);
 
-test('the next endpoint is asked when one cannot be reached', async () => {
+test('the next endpoint is tried when one is unreachable', async () => {
   const [port] = await findFreePorts(1);
   const closed = `127.0.0.1:${port}`;
   const discovery = open('next', { endpoints: [`http://${closed}`, `http://${etcd.address}`] });
@@ -36,7 +36,7 @@ test('the next endpoint is asked when one cannot be reached', async () => {
   });
 });
 
-test('a server with TLS and users is asked with a certificate and a password', async () => {
+test('the etcd client supports TLS and password authentication', async () => {
   await using closed = await Etcd.start('--auto-tls');
   const endpoints = [`https://${closed.address}`];
   const trusting = { endpoints, tls_config: { ca_file: closed.certificate } };
@@ -56,7 +56,7 @@ test('a server with TLS and users is asked with a certificate and a password', a
   assert.doesNotMatch(JSON.stringify(refused.status()), /guessed/);
 });
 
-/** From now on only the user `root` may do anything. */
+/** Enables authentication in etcd, with `root` as the only user. */
 async function protect({ address }: Etcd, password: string): Promise<void> {
   const calls: readonly (readonly [string, object])[] = [
     ['role/add', { name: 'root' }],

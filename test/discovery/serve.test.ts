@@ -10,14 +10,14 @@ import { FakeConsul } from '../../src/discovery/fake-consul.suite.ts';
 import { until } from '../cluster/nodes.ts';
 import { Program, runProgram } from '../cluster/program.ts';
 
-/** Of a node on any free ports, which finds others by `consul`. */
+/** Returns the flags for a node that uses free ports and discovers peers through Consul. */
 function flagsFor({ address }: FakeConsul): readonly string[] {
   const addresses = ['--http', '127.0.0.1:0', '--peer', '127.0.0.1:0'];
   const config = JSON.stringify({ address });
   return [...addresses, '--discovery', 'consul-kv', '--discovery-config', config];
 }
 
-test('serve tells Consul who leads, and /status what Consul knows', async () => {
+test('serve registers the leader in Consul, and /status shows the registration', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'quorlite-discovery-'));
   await using _ = { [Symbol.asyncDispose]: () => rm(folder, { recursive: true }) };
   await using consul = new FakeConsul();
@@ -33,7 +33,7 @@ test('serve tells Consul who leads, and /status what Consul knows', async () => 
   assert.equal(await status.json(), url);
 });
 
-/** Waits until each of these knows all of them as members. */
+/** Waits until every node lists all the nodes as members. */
 async function becomeOne(programs: readonly Program[]): Promise<void> {
   for (const program of programs) {
     const [, url] = await program.prints(/serves (http:\S+)/);
@@ -59,7 +59,7 @@ test('nodes that are started by the same command become one cluster', async () =
   await becomeOne(started);
 });
 
-test('nodes that the DNS has found a cluster together', async () => {
+test('nodes discovered through DNS bootstrap a cluster together', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'quorlite-discovery-'));
   await using _ = { [Symbol.asyncDispose]: () => rm(folder, { recursive: true }) };
   await using programs = new AsyncDisposableStack();
@@ -77,7 +77,7 @@ test('nodes that the DNS has found a cluster together', async () => {
   }
 });
 
-test('serve ends before it has begun when the configuration of discovery is wrong', async () => {
+test('serve fails to start when the discovery configuration is invalid', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'quorlite-discovery-'));
   await using _ = { [Symbol.asyncDispose]: () => rm(folder, { recursive: true }) };
   const data = join(folder, 'data');
@@ -92,7 +92,7 @@ test('serve ends before it has begun when the configuration of discovery is wron
   assert.equal(existsSync(data), false);
 });
 
-test('nodes that each know one other become one cluster by gossip', async () => {
+test('nodes that each know one peer form a cluster through gossip', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'quorlite-discovery-'));
   await using _ = { [Symbol.asyncDispose]: () => rm(folder, { recursive: true }) };
   await using programs = new AsyncDisposableStack();

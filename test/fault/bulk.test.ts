@@ -8,8 +8,8 @@ import { isAcknowledged, numberIn, read, write } from './sql.ts';
 
 const ELECTION_MS = 600;
 /**
- * A cable on which one write takes several elections: a heartbeat behind it comes too late. The
- * processors have little to do meanwhile, so that nothing but the cable is slow.
+ * At this link speed, one write takes several election timeouts, so a heartbeat queued behind it
+ * would arrive too late. The CPUs stay mostly idle, so the link is the only bottleneck.
  */
 const MEGABITS = 12;
 const BLOB_BYTES = 4 * 1024 * 1024;
@@ -29,7 +29,7 @@ isolatedTest({
     const made = await write(url, ['CREATE TABLE bulk (id INTEGER PRIMARY KEY, bytes TEXT)']);
     assert.ok(isAcknowledged(made), made.text);
     for (const at of cluster.others(before.at)) network.slow(at, MEGABITS);
-    // Compression makes it little smaller.
+    // Use random data, which compresses poorly.
     const text = randomBytes((BLOB_BYTES * 3) / 4).toString('base64');
     const startedMs = performance.now();
     for (let id = 0; id < WRITES; id++) {
@@ -37,7 +37,7 @@ isolatedTest({
       assert.ok(isAcknowledged(answer), answer.text);
     }
     const eachMs = (performance.now() - startedMs) / WRITES;
-    assert.ok(eachMs > 3 * ELECTION_MS, `the cable was not slow: a write took ${eachMs} ms`);
+    assert.ok(eachMs > 3 * ELECTION_MS, `the link was not slow: a write took ${eachMs} ms`);
     assert.deepEqual(await cluster.leader(), before);
     const found = await read(url, 'linearizable', 'SELECT count(*) FROM bulk');
     assert.equal(numberIn(found), WRITES, found.text);

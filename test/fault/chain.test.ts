@@ -27,7 +27,7 @@ test('a chain of real processes', async (t) => {
   await whole();
   await db.execute`INSERT INTO t VALUES(1)`;
 
-  await t.test('the head acknowledges a write that the tail has not seen, on request', async () => {
+  await t.test('with acknowledge: head, a write succeeds before the tail has seen it', async () => {
     cluster.signal(2, 'SIGSTOP');
     await db.execute('INSERT INTO t VALUES(2)', [], { acknowledge: 'head' });
     assert.equal(numberIn(await read(cluster.url(0), 'none', COUNT)), 1);
@@ -35,7 +35,7 @@ test('a chain of real processes', async (t) => {
     assert.equal(numberIn(await read(cluster.url(0), 'none', COUNT)), 3);
   });
 
-  await t.test('C1: a removed node that is cut off answers no strong or bounded read', async () => {
+  await t.test('C1: a removed, isolated node serves no strong or bounded read', async () => {
     for (const at of [0, 1]) cluster.signal(at, 'SIGSTOP');
     cluster.signal(2, 'SIGCONT');
     const levels = ['weak', 'linearizable', 'none&max_lag=100', 'none&freshness=100ms'];

@@ -24,11 +24,11 @@ interface Transaction {
   }[];
 }
 
-/** A program that knows nothing of quorlite but its events, and keeps a copy of the tables. */
+/** A consumer that maintains a copy of the tables using only the change events. */
 class Consumer {
   readonly copy = new DatabaseSync(':memory:');
   readonly #urls: readonly string[];
-  /** Ids of what it has. */
+  /** The ids of the events received so far. */
   readonly #seen = new Set<string>();
   repeated = 0;
   connections = 0;
@@ -44,7 +44,7 @@ class Consumer {
     return this.#seen.size;
   }
 
-  /** Breaks the connection; the next one is to another node. */
+  /** Aborts the connection, so that the consumer reconnects to another node. */
   move(): void {
     this.#connection.abort();
   }
@@ -67,7 +67,7 @@ class Consumer {
           for (const event of events) this.#take(event);
         }
       } catch (error) {
-        // The node is gone, or the test wants another one.
+        // The node was killed, or `move()` aborted the connection.
         if (error instanceof assert.AssertionError) throw error;
       }
     }
@@ -98,13 +98,13 @@ class Consumer {
     }
   }
 
-  /** Each statement has to change one row: what is missing, or comes in another order, shows. */
+  /** Asserts that exactly one row changes, which detects missing or reordered events. */
   #run(sql: string, values: readonly SQLInputValue[]): void {
     assert.equal(this.copy.prepare(sql).run(...values).changes, 1, sql);
   }
 }
 
-test('who follows a database has every change once and in order, while leaders die', async (t) => {
+test('a consumer gets every change once and in order while leaders are killed', async (t) => {
   await using cluster = await FaultCluster.start();
   await using db = connect({ nodes: cluster.urls, timeoutMs: 60_000 });
   await db.databases.configure('main', { changes: true });
@@ -137,7 +137,7 @@ test('who follows a database has every change once and in order, while leaders d
     if (kill <= 3) consumer.move();
   }
   await writing;
-  // One for the tables.
+  // One more transaction created the tables.
   const expected = done + 1;
   const isThere = (): true | null => (consumer.transactions >= expected ? true : null);
   await until('the last change', isThere, 60_000);

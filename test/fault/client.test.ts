@@ -12,7 +12,7 @@ const KILLS = Math.max(3, Math.floor(INCREMENTS / 2000));
 
 const INCREASE = 'UPDATE counter SET n = n + 1';
 
-/** Every tenth one takes several requests. */
+/** Increments the counter. Every tenth call uses an interactive transaction. */
 async function increase(db: Quorlite, turn: number): Promise<void> {
   if (turn % 10 > 0) {
     await db.execute(INCREASE);
@@ -24,7 +24,7 @@ async function increase(db: Quorlite, turn: number): Promise<void> {
   });
 }
 
-test('a counter counts each increment once when clients try again and leaders die', async (t) => {
+test('each increment is applied once when leaders are killed and clients retry', async (t) => {
   await using cluster = await FaultCluster.start();
   await using db = connect({ nodes: cluster.urls });
   await db.batch(['CREATE TABLE counter (n INTEGER)', 'INSERT INTO counter VALUES (0)']);

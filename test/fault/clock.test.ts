@@ -8,7 +8,7 @@ import { FaultCluster, loopbackSpecs } from './cluster.ts';
 import { Load } from './load.ts';
 import { isAcknowledged, numberIn, read, write } from './sql.ts';
 
-/** Where Debian, Fedora and Homebrew put it; the variant for programs with threads. */
+/** The file name of the multithreaded variant of libfaketime. */
 const FAKETIME_NAME = 'libfaketimeMT.so.1';
 const HOUR_S = 3600;
 const STEP_S = 5 * HOUR_S;
@@ -21,7 +21,7 @@ function findFaketime(): string | null {
   return paths.find((file) => existsSync(file)) ?? null;
 }
 
-/** Calendars of nodes that can be set while they run; their monotonic clocks go on as they are. */
+/** Sets the wall clocks of running nodes. Their monotonic clocks are not affected. */
 class Calendars {
   readonly #directory: string;
   readonly #library: string;
@@ -31,7 +31,7 @@ class Calendars {
     this.#library = library;
   }
 
-  /** Words that start a node with its own calendar. */
+  /** Returns the command prefix that starts a node with a fake wall clock. */
   prefix(at: number): readonly string[] {
     this.set(at, 0);
     return [
@@ -40,12 +40,12 @@ class Calendars {
       `FAKETIME_TIMESTAMP_FILE=${this.#file(at)}`,
       'FAKETIME_NO_CACHE=1',
       'FAKETIME_DONT_FAKE_MONOTONIC=1',
-      // Times of files stay true: nothing of ours reads them.
+      // Do not fake file timestamps, which quorlite does not read.
       'NO_FAKE_STAT=1',
     ];
   }
 
-  /** Sets a node's calendar this many seconds off the truth. */
+  /** Sets a node's wall clock to the real time plus `offsetS` seconds. */
   set(at: number, offsetS: number): void {
     writeFileSync(this.#file(at), `${offsetS < 0 ? '' : '+'}${offsetS}`);
   }
@@ -55,7 +55,7 @@ class Calendars {
   }
 }
 
-/** The calendar of an entry written now, in seconds off the truth. */
+/** Writes SQL's current time and returns its offset from the real time, in seconds. */
 async function stampOffset(url: string): Promise<number> {
   const answer = await write(url, [`INSERT INTO stamps(at) VALUES (unixepoch('now'))`]);
   assert.ok(isAcknowledged(answer), answer.text);
@@ -64,13 +64,13 @@ async function stampOffset(url: string): Promise<number> {
 }
 
 function assertNear(offsetS: number, expectedS: number, when: string): void {
-  assert.ok(Math.abs(offsetS - expectedS) < 60, `${when}: 'now' is ${offsetS} s off the truth`);
+  assert.ok(Math.abs(offsetS - expectedS) < 60, `${when}: 'now' is ${offsetS} s off the real time`);
 }
 
 const library = findFaketime();
 const skip = library === null && `${FAKETIME_NAME} is not installed (Debian: libfaketime)`;
 
-test('D9: a calendar that jumps hours moves no election and no write', { skip }, async () => {
+test('D9: wall clock jumps of hours do not affect elections or writes', { skip }, async () => {
   let calendars: Calendars | null = null;
   await using cluster = await FaultCluster.start(async (directory) => {
     calendars = new Calendars(directory, library ?? '');
@@ -87,8 +87,8 @@ test('D9: a calendar that jumps hours moves no election and no write', { skip },
   assertNear(await stampOffset(url), 0, 'before');
 
   clocks.set(lead.at, STEP_S);
-  // The node's own calendar did jump, or nothing below means anything.
-  await until('the calendar of the leader to be ahead', async () => {
+  // Confirm that the node's clock really jumped; otherwise the checks below prove nothing.
+  await until('the clock of the leader to be ahead', async () => {
     const { node } = (await (await fetch(`${url}/status`)).json()) as {
       readonly node: { readonly current_time: string };
     };
@@ -99,16 +99,16 @@ test('D9: a calendar that jumps hours moves no election and no write', { skip },
 
   clocks.set(lead.at, -STEP_S);
   await load.acknowledges(100);
-  // `now` never runs backward in the log of one leader: it stands until the calendar is past it.
+  // Under one leader, SQL's `now` never goes backward. It stays fixed until the clock catches up.
   assertNear(await stampOffset(url), STEP_S, 'set back');
-  assert.deepEqual(await cluster.leader(), lead, 'a calendar caused an election');
+  assert.deepEqual(await cluster.leader(), lead, 'a clock jump caused an election');
 
   const [follower = -1] = cluster.others(lead.at);
   clocks.set(follower, STEP_S);
   await load.acknowledges(50);
   clocks.set(follower, -STEP_S);
   await load.acknowledges(50);
-  assert.deepEqual(await cluster.leader(), lead, "a follower's calendar caused an election");
+  assert.deepEqual(await cluster.leader(), lead, "a follower's clock jump caused an election");
   const order = await read(
     url,
     'linearizable',

@@ -14,16 +14,16 @@ import {
 import { until } from '../cluster/nodes.ts';
 import { send } from './sql.ts';
 
-/** Kept from one cluster and run to the next: nodes start in half the time with compiled code. */
+/** Share a compile cache between clusters and test runs. It halves the startup time of nodes. */
 process.env['NODE_COMPILE_CACHE'] ??= path.join(
   import.meta.dirname,
   '../../node_modules/.cache/quorlite-test',
 );
 
-/** Elections that fit a test and still leave room for a busy machine. */
+/** An election timeout that is short enough for tests but tolerates a busy machine. */
 export const ELECTION_MS = 500;
 
-/** Arguments of `serve` that set them. */
+/** The `serve` arguments that set the election timeout to `ELECTION_MS`. */
 export const QUICK_ELECTIONS: readonly string[] = [
   '--election-timeout',
   `${ELECTION_MS}ms`,
@@ -32,28 +32,28 @@ export const QUICK_ELECTIONS: readonly string[] = [
 ];
 
 const ANSWER_MS = 2000;
-/** Starting three processes on a machine with other work. */
+/** Enough time to start three processes on a busy machine. */
 const READY_MS = 60_000;
-/** Between questions to a node that starts, which needs the processor more. */
+/** The pause between readiness checks, which leaves CPU time for the starting node. */
 const READY_PAUSE_MS = 25;
 
-/** A node as it describes itself. */
+/** A node's state, as reported by /status. */
 export interface NodeState {
   readonly role: string;
   readonly term: number;
-  /** Id of the leader it follows; empty when it knows none. */
+  /** The leader's id, or an empty string if the node knows no leader. */
   readonly leader: string;
   readonly lastIndex: number;
   readonly diskLow: boolean;
 }
 
-/** Who leads, and since which term. */
+/** The leader's node index and term. */
 export interface Lead {
   readonly at: number;
   readonly term: number;
 }
 
-/** Nodes as real processes, in a folder that goes with them. */
+/** A cluster of real processes. Disposing kills them and removes their directory. */
 export class FaultCluster implements AsyncDisposable {
   readonly nodes: readonly NodeProcess[];
   readonly directory: string;
@@ -68,8 +68,8 @@ export class FaultCluster implements AsyncDisposable {
   }
 
   /**
-   * Starts nodes on loopback, as `makeSpecs` or the usual way, and waits until all are ready; with
-   * `count` only the first ones.
+   * Starts the nodes from `makeSpecs` (by default, three on loopback) and waits until they are
+   * ready. If `count` is given, starts only the first `count` nodes.
    */
   static async start(
     makeSpecs: (directory: string) => readonly NodeSpec[] | Promise<readonly NodeSpec[]> = (at) =>
@@ -100,32 +100,32 @@ export class FaultCluster implements AsyncDisposable {
     return this.node(at).url;
   }
 
-  /** Everything that node has written so far. */
+  /** Returns the node's output so far. */
   output(at: number): string {
     const { id } = this.node(at).spec;
     const own = this.lines.filter((line) => line.id === id);
     return own.map(({ text }) => text).join('\n');
   }
 
-  /** Sends a signal to a node that runs. */
+  /** Sends a signal to a running node. */
   signal(at: number, name: NodeJS.Signals): void {
     const { pid } = this.node(at);
-    if (pid === null) throw new Error(`Node ${at} does not run`);
+    if (pid === null) throw new Error(`Node ${at} is not running`);
     process.kill(pid, name);
   }
 
-  /** kill -9 of these nodes, all at once. */
+  /** Kills the given nodes simultaneously with SIGKILL. */
   async kill(...which: readonly number[]): Promise<void> {
     await Promise.all(which.map((at) => this.node(at).kill()));
   }
 
-  /** Starts these nodes and waits until they serve; one that ends instead fails the test. */
+  /** Starts the given nodes and waits until they are ready. Throws if one exits. */
   async restart(...which: readonly number[]): Promise<void> {
     for (const at of which) this.node(at).start();
     await this.ready(...which);
   }
 
-  /** Waits until these nodes, or all, have applied everything that was committed. */
+  /** Waits until the given nodes (default: all) have applied all committed entries. */
   async ready(...which: readonly number[]): Promise<void> {
     const asked = which.length > 0 ? which : this.nodes.map((_, at) => at);
     for (const at of asked) {
@@ -144,12 +144,12 @@ export class FaultCluster implements AsyncDisposable {
     }
   }
 
-  /** How a node sees itself; null when it does not answer. */
+  /** Returns the state that the node reports, or null if it does not respond. */
   async state(at: number): Promise<NodeState | null> {
     return stateOf(this.url(at));
   }
 
-  /** Waits for a leader that `which`, or all nodes, agree on. */
+  /** Waits until the given nodes (default: all) agree on a leader. */
   async leader(...which: readonly number[]): Promise<Lead> {
     const asked = which.length > 0 ? which : this.nodes.map((_, at) => at);
     return until('a leader', async () => {
@@ -165,7 +165,7 @@ export class FaultCluster implements AsyncDisposable {
     });
   }
 
-  /** The positions of the nodes other than these. */
+  /** Returns the indexes of all nodes except the given ones. */
   others(...than: readonly number[]): readonly number[] {
     return this.nodes.map((_, at) => at).filter((at) => !than.includes(at));
   }
@@ -176,7 +176,7 @@ export class FaultCluster implements AsyncDisposable {
   }
 }
 
-/** Three nodes on free ports of loopback. */
+/** Returns the specs of three nodes on free loopback ports. */
 export async function loopbackSpecs(
   directory: string,
   args: readonly string[] = QUICK_ELECTIONS,
@@ -184,7 +184,7 @@ export async function loopbackSpecs(
   return localCluster({ directory, ports: await findFreePorts(6), args });
 }
 
-/** How the node at `url` sees itself; null when it does not answer. */
+/** Returns the state that the node reports, or null if it does not respond. */
 export async function stateOf(url: string): Promise<NodeState | null> {
   try {
     const { text } = await send(`${url}/status`, null, ANSWER_MS);
@@ -192,7 +192,7 @@ export async function stateOf(url: string): Promise<NodeState | null> {
     const { state: role, term, last_log_index: lastIndex } = store.raft;
     return { role, term, lastIndex, leader: store.leader.node_id, diskLow: quorlite.disk_low };
   } catch {
-    // It is down, stopped, or starting.
+    // The node is down, paused or still starting.
     return null;
   }
 }

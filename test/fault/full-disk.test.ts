@@ -12,18 +12,18 @@ import { type Answered, isAcknowledged, numberIn, read, write } from './sql.ts';
 const file = import.meta.filename;
 const NEEDS = 'mount -t tmpfs -o size=1m tmpfs /tmp';
 const MIB = 1024 * 1024;
-/** Room for a journal, which is four segments of 16 MiB after a restart, and for a database. */
+/** Enough space for a database and a journal (four 16 MiB segments after a restart). */
 const NODE_MIB = 128;
-/** Room for those segments and not for a fifth. */
+/** Enough space for four journal segments, but not for a fifth. */
 const JOURNAL_MIB = 4 * 16 + 4;
 const ROW_BYTES = 256 * 1024;
 
-/** A folder on a file system of its own, of some MiB, that others can fill. */
+/** A directory on its own small file system, which a test can fill. */
 class SmallDisk {
   readonly #at: string;
   readonly #ballast: string;
 
-  /** What the folder holds moves there. */
+  /** Mounts the file system at `at`, keeping the directory's existing content. */
   constructor(at: string, sizeMib: number) {
     this.#at = at;
     this.#ballast = path.join(at, 'ballast');
@@ -35,7 +35,7 @@ class SmallDisk {
     rmSync(before, { recursive: true });
   }
 
-  /** Somebody else writes until there is no byte left; `spareBytes` of it are given back. */
+  /** Fills the disk with a ballast file, leaving `spareBytes` free. */
   fill(spareBytes: number): void {
     const piece = new Uint8Array(64 * 1024);
     const ballast = openSync(this.#ballast, 'a');
@@ -51,7 +51,7 @@ class SmallDisk {
     if (spareBytes > 0) run('truncate', '--size', `-${spareBytes}`, this.#ballast);
   }
 
-  /** Somebody else cleans up. */
+  /** Frees the space by deleting the ballast file. */
   free(): void {
     rmSync(this.#ballast);
   }
@@ -60,21 +60,21 @@ class SmallDisk {
     run('mount', '-o', `remount,size=${sizeMib}m`, this.#at);
   }
 
-  /** Takes it out of the tree, so that the tree can be removed; who uses it is killed later. */
+  /** Unmounts lazily, so that the directory can be removed. The nodes are killed later. */
   [Symbol.dispose](): void {
     run('umount', '--lazy', this.#at);
   }
 }
 
-/** Nodes of which a folder, or everything, is on small disks. */
+/** A cluster whose data directories are partly or entirely on small disks. */
 interface SmallCluster extends AsyncDisposable {
   readonly cluster: FaultCluster;
   readonly disks: readonly SmallDisk[];
 }
 
-/** What starts three nodes of which some have a small disk. */
+/** The options of `startOnSmallDisks`. */
 interface SmallDisks {
-  /** What of the data directory is on it. */
+  /** The subdirectory of the data directory to put on the small disk. */
   readonly folder: string;
   readonly sizeMib: number;
   readonly which: readonly number[];
@@ -83,7 +83,7 @@ interface SmallDisks {
 
 const ALL: SmallDisks = { folder: '', sizeMib: NODE_MIB, which: [0, 1, 2], options: [] };
 
-/** The log is not shortened before its disk is full. */
+/** Puts the journals on small disks that fill up before the log is compacted. */
 const JOURNALS: SmallDisks = {
   ...ALL,
   folder: 'journal',
@@ -91,7 +91,7 @@ const JOURNALS: SmallDisks = {
   options: ['--compact-bytes', '1GiB'],
 };
 
-/** Three nodes with the table `t`; a folder of some of them moves to a small disk. */
+/** Starts three nodes with the table `t`, and moves the selected directories to small disks. */
 async function startOnSmallDisks(small: SmallDisks): Promise<SmallCluster> {
   const { folder, sizeMib, which, options } = small;
   await using undo = new AsyncDisposableStack();
@@ -117,17 +117,17 @@ async function makeTable(cluster: FaultCluster): Promise<void> {
   assert.ok(isAcknowledged(answer), answer.text);
 }
 
-/** Text that compression makes little smaller. */
+/** Returns random text, which compresses poorly. */
 function randomText(bytes: number): string {
   return randomBytes((bytes * 3) / 4).toString('base64');
 }
 
-/** A write of a quarter MiB in the log, and as much in the database. */
+/** Inserts a row that takes about 256 KiB in the log and in the database. */
 async function writeRow(url: string, id: number): Promise<Answered> {
   return write(url, [`INSERT INTO t VALUES (${id}, '${randomText(ROW_BYTES)}')`]);
 }
 
-/** Waits until a write is refused for want of space, and checks what its client is told. */
+/** Waits until a write is rejected for lack of disk space, and checks the error response. */
 async function refused(cluster: FaultCluster): Promise<void> {
   const answer = await until('writes to be refused', async () => {
     const tried = await write(cluster.url(0), ['UPDATE t SET id = id WHERE 0']);
@@ -143,7 +143,7 @@ async function countRows(url: string): Promise<number | null> {
 
 isolatedTest({
   file,
-  name: 'L6: nearly full disks: writes are refused, reads go on, and writes when there is space',
+  name: 'L6: on nearly full disks, reads continue and writes are rejected until space is freed',
   own: 'mounts',
   needs: NEEDS,
   scenario: async () => {
@@ -166,7 +166,7 @@ isolatedTest({
 
 isolatedTest({
   file,
-  name: 'L6: a leader whose disk is nearly full hands over, and writes go on',
+  name: 'L6: a leader whose disk is nearly full transfers leadership, and writes continue',
   own: 'mounts',
   needs: NEEDS,
   scenario: async () => {
@@ -248,7 +248,7 @@ isolatedTest({
     await using started = await startOnSmallDisks({ ...JOURNALS, which: [0] });
     const { cluster, disks } = started;
     const lead = await cluster.leader();
-    // The one with the small disk must follow: hand over when it leads.
+    // The node with the small disk must be a follower, so transfer leadership if necessary.
     if (lead.at === 0) await fetch(`${cluster.url(0)}/leader?wait`, { method: 'POST' });
     await cluster.leader();
     let rows = 0;

@@ -1,37 +1,37 @@
 /**
- * Tests that change the network or mount file systems, in namespaces of their own: the machine
- * never sees any of it, everything is gone with the processes, and root is not needed where the
- * kernel lets users make namespaces.
+ * Runs tests that change the network or mount file systems in their own Linux namespaces. The host
+ * is not affected, and the changes disappear when the processes exit. Root is not required if the
+ * kernel allows user namespaces.
  *
- * Such a test runs its own file a second time inside the namespaces, for this one scenario.
+ * Such a test runs its own file a second time inside the namespaces, for that scenario only.
  */
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
 
-/** Set in the inner process to the name of the scenario it is for. */
+/** The environment variable that tells the inner process which scenario to run. */
 const INSIDE = 'QUORLITE_FAULT_INSIDE';
 
-/** Ways to get namespaces: as root, else as root of a user namespace. */
+/** The `unshare` flags to try: first as the real root, then as root of a user namespace. */
 const WAYS: readonly (readonly string[])[] = [[], ['--user', '--map-root-user']];
 
-/** What a test has for itself; without a network of its own it has the machine's loopback. */
+/** The `unshare` flags per kind of test. With `mounts`, the test uses the host's network. */
 const NAMESPACES = { mounts: ['--mount'], network: ['--mount', '--net'] } as const;
 
 const OUTPUT_CHARACTERS_MAX = 20_000;
 
-/** A test in namespaces. */
+/** A test that runs in its own Linux namespaces. */
 export interface IsolatedTest {
   /** `import.meta.filename` of the test. */
   readonly file: string;
   readonly name: string;
   readonly own: keyof typeof NAMESPACES;
-  /** Shell commands that work where the test can be run; they are tried inside, at its start. */
+  /** Shell commands that check the prerequisites. The test is skipped if they fail. */
   readonly needs: string;
   readonly scenario: () => Promise<void>;
 }
 
-/** Declares a test in namespaces of its own; skipped, with the reason, where there can be none. */
+/** Declares a test that runs in its own namespaces, or is skipped if they are unavailable. */
 export function isolatedTest(declared: IsolatedTest): void {
   const { file, name, scenario } = declared;
   const inside = process.env[INSIDE] ?? '';
@@ -46,7 +46,7 @@ export function isolatedTest(declared: IsolatedTest): void {
   }
 }
 
-/** Runs a program and returns what it printed; throws what it complained about. */
+/** Runs a program and returns its output. If it fails, throws with its error output. */
 export function run(program: string, ...args: readonly string[]): string {
   return execFileSync(program, args, { encoding: 'utf8', stdio: 'pipe' });
 }
@@ -71,7 +71,7 @@ async function runOutside(
   way: readonly string[],
   what: { readonly file: string; readonly name: string; readonly signal: AbortSignal },
 ): Promise<void> {
-  // Without this the inner process would think it reports to the runner of the outer one.
+  // Remove NODE_TEST_CONTEXT, or the inner process would report to the outer test runner.
   const { NODE_TEST_CONTEXT: _, ...environment } = process.env;
   const child = spawn('unshare', [...way, process.execPath, what.file], {
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
@@ -88,16 +88,16 @@ async function runOutside(
   const { promise, resolve, reject } = Promise.withResolvers<number | null>();
   child.once('error', reject).once('close', resolve);
   const code = await promise;
-  if (code !== 0) throw new Error(`Inside the namespaces it ended with ${code}:\n${output}`);
+  if (code !== 0) throw new Error(`The isolated test exited with ${code}:\n${output}`);
 }
 
 function runInside(scenario: () => Promise<void>): void {
-  // Ends with the outer process, however that ends; nodes end with this one.
+  // Exit when the outer process exits for any reason. The nodes then exit too.
   process.once('disconnect', () => process.exit(1));
   process.channel?.unref();
   scenario().catch((error: unknown) => {
     for (let shown = error; shown !== undefined;) {
-      // What failed at cleaning up comes with what failed before.
+      // A `SuppressedError` holds a cleanup error and the original error. Print both.
       process.stderr.write(`${inspect(shown instanceof SuppressedError ? shown.error : shown)}\n`);
       shown = shown instanceof SuppressedError ? shown.suppressed : undefined;
     }

@@ -7,7 +7,7 @@ import { FaultCluster, loopbackSpecs, stateOf } from './cluster.ts';
 import { Load } from './load.ts';
 import { isAcknowledged, numberIn, read, write } from './sql.ts';
 
-/** Notes who led in which term, as the nodes themselves said at any moment. */
+/** Polls the nodes and records the leader that they report for each term. */
 class LeaderWatch {
   readonly #leaders = new Map<number, Set<string>>();
   #watching = true;
@@ -29,7 +29,7 @@ class LeaderWatch {
     );
   }
 
-  /** Terms with a leader; each must have had exactly one. */
+  /** Asserts that no term had two leaders, and returns the number of terms with a leader. */
   async terms(): Promise<number> {
     this.#watching = false;
     await this.#running;
@@ -45,7 +45,7 @@ class LeaderWatch {
   }
 }
 
-test('E1: kill -9 of random nodes under writers: one leader a term, nothing lost', async () => {
+test('E1: kill -9 of random nodes under load: one leader per term, no lost writes', async () => {
   await using cluster = await FaultCluster.start();
   const watch = new LeaderWatch(cluster);
   await using load = await Load.start(cluster.urls);
@@ -54,7 +54,7 @@ test('E1: kill -9 of random nodes under writers: one leader a term, nothing lost
     const victim = randomInt(3);
     await cluster.kill(victim);
     await load.acknowledges(50);
-    // The one that was elected just now, or votes just now, goes too: a majority is lost.
+    // Kill a second node, possibly during an election, so that the majority is lost.
     const second = (victim + 1 + randomInt(2)) % 3;
     await cluster.kill(second);
     await cluster.restart(victim, second);
@@ -67,7 +67,7 @@ test('E1: kill -9 of random nodes under writers: one leader a term, nothing lost
   assert.ok(audit.acknowledged >= 350);
 });
 
-test('L13: kill -9 of all nodes at once under writers: nothing acknowledged is lost', async () => {
+test('L13: kill -9 of all nodes under load loses no acknowledged write', async () => {
   await using cluster = await FaultCluster.start();
   await using load = await Load.start(cluster.urls);
   for (let round = 0; round < 3; round++) {
@@ -79,19 +79,19 @@ test('L13: kill -9 of all nodes at once under writers: nothing acknowledged is l
   await load.judge(cluster.urls);
 });
 
-test('R10: a follower that acknowledged and was killed has it', async () => {
+test('R10: a killed follower still has the entries that it acknowledged', async () => {
   await using cluster = await FaultCluster.start();
   const { at: leader } = await cluster.leader();
   const [follower = -1, sleeper = -1] = cluster.others(leader);
   assert.ok(isAcknowledged(await write(cluster.url(leader), ['CREATE TABLE t (id INTEGER)'])));
-  // With one follower asleep, every acknowledged write is on the disks of the two others.
+  // With one follower paused, every acknowledged write is on the disks of the other two nodes.
   cluster.signal(sleeper, 'SIGSTOP');
   const rows = 50;
   for (let id = 0; id < rows; id++) {
     const answer = await write(cluster.url(leader), [`INSERT INTO t VALUES (${id})`]);
     assert.ok(isAcknowledged(answer), answer.text);
   }
-  // The leader is gone for good, so that only the follower's disk can bring them back.
+  // The leader stays down, so the rows can be recovered only from the follower's disk.
   await cluster.kill(follower, leader);
   cluster.signal(sleeper, 'SIGCONT');
   await cluster.restart(follower, sleeper);
@@ -99,8 +99,8 @@ test('R10: a follower that acknowledged and was killed has it', async () => {
   assert.equal(numberIn(found), rows, found.text);
 });
 
-test('R16: a write whose leader dies before a majority has it happens once or never', async () => {
-  // It must still lead when the write comes, with nobody to hear.
+test('R16: a write whose leader dies before the commit is applied at most once', async () => {
+  // A long timeout keeps the leader from stepping down before the write arrives.
   const patient = ['--election-timeout', '5s', '--heartbeat', '100ms'];
   await using cluster = await FaultCluster.start((directory) => loopbackSpecs(directory, patient));
   const { at: leader } = await cluster.leader();
@@ -120,7 +120,7 @@ test('R16: a write whose leader dies before a majority has it happens once or ne
   for (const at of followers) cluster.signal(at, 'SIGCONT');
   await cluster.restart(leader);
   await cluster.ready();
-  // Once or not at all, and the same on all nodes.
+  // The write was applied once or not at all, and all nodes agree.
   const counts = await Promise.all(
     cluster.urls.map(async (url) =>
       numberIn(await read(url, 'linearizable', 'SELECT count(*) FROM t')),

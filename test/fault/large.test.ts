@@ -1,4 +1,4 @@
-/** What takes long with a large database, while clients write to another one. */
+/** Tests slow operations on a large database while clients write to another database. */
 import assert from 'node:assert/strict';
 import { createReadStream, readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -15,10 +15,10 @@ import { isAcknowledged, numberIn, read, write } from './sql.ts';
 /** `MEGABYTES=1000 node --test test/fault/large.test.ts` shows time, memory and waits. */
 const MEGABYTES = Number(process.env['MEGABYTES'] ?? 20);
 
-/** Some disks are slower for a while after much was written, whoever did that. */
+/** A pause to let the disk recover: some disks stay slow for a while after heavy writes. */
 const REST_MS = MEGABYTES > 100 ? 20_000 : 0;
 
-/** A SQLite file of rows that cannot be compressed. */
+/** Creates a SQLite file with incompressible rows. */
 function makeFile(directory: string): string {
   const file = path.join(directory, 'large.db');
   const db = new DatabaseSync(file);
@@ -35,7 +35,7 @@ async function post(url: string, body: Readable | null = null): Promise<void> {
   assert.equal(response.status, 200, await response.text());
 }
 
-/** Of the node with the most, in its whole life. */
+/** Returns the highest peak memory usage of any node since it started. */
 function peakMebibytes(cluster: FaultCluster): number {
   const peaks = cluster.nodes.map(({ pid }) => {
     const status = pid === null ? '' : readFileSync(`/proc/${pid}/status`, 'utf8');
@@ -44,8 +44,8 @@ function peakMebibytes(cluster: FaultCluster): number {
   return Math.round(Math.max(...peaks) / 1024);
 }
 
-test(`${MEGABYTES} MB are loaded, saved, forked and sent to a node beside writes`, async (t) => {
-  // The fourth one comes later.
+test(`${MEGABYTES} MB are loaded, saved, forked and sent to a node during writes`, async (t) => {
+  // The fourth node joins later.
   const makeSpecs = async (directory: string): Promise<readonly NodeSpec[]> => {
     const ports = await findFreePorts(8);
     const specs = localCluster({ directory, ports: ports.slice(0, 6), args: [] });

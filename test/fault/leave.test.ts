@@ -7,7 +7,7 @@ import { ask } from './sql.ts';
 
 const DATABASES = ['main', 'shop'];
 
-/** Three nodes that leave when they are asked to stop, with a row in each of two databases. */
+/** Starts three nodes with `--leave-on-stop`, and two databases with one row each. */
 async function start(): Promise<FaultCluster> {
   const cluster = await FaultCluster.start((directory) =>
     loopbackSpecs(directory, [...QUICK_ELECTIONS, '--leave-on-stop']),
@@ -21,7 +21,7 @@ async function start(): Promise<FaultCluster> {
   return cluster;
 }
 
-/** What a node says of its cluster and the databases. */
+/** Returns the member count and each database's row count, as seen by one node. */
 async function describe(url: string): Promise<string> {
   const nodes = (await (await fetch(`${url}/nodes`)).json()) as object;
   const rows = DATABASES.map((db) =>
@@ -30,13 +30,13 @@ async function describe(url: string): Promise<string> {
   return [Object.keys(nodes).length, ...(await Promise.all(rows))].join();
 }
 
-/** Waits until all are one cluster with everything; starts again what ends, as a supervisor. */
+/** Waits until all nodes are members and have all rows. Restarts any node that exits. */
 async function isWhole(cluster: FaultCluster): Promise<void> {
   await until(
     'three voters with all rows',
     async () => {
       for (const node of cluster.nodes) if (!node.running) node.start();
-      // Some do not serve yet.
+      // Requests fail while some nodes are still starting.
       const said = await Promise.all(cluster.urls.map(describe)).catch(() => []);
       return said.length === 3 && said.every((one) => one === '3,1,1') ? true : null;
     },
@@ -44,7 +44,7 @@ async function isWhole(cluster: FaultCluster): Promise<void> {
   );
 }
 
-test('all nodes leave at the same time, and are one cluster with all data again', async () => {
+test('nodes that all leave at once form the cluster again without data loss', async () => {
   await using cluster = await start();
   for (const at of cluster.nodes.keys()) cluster.signal(at, 'SIGTERM');
   await until('their end', () => (cluster.exits.length === 3 ? true : null), 40_000);
@@ -53,7 +53,7 @@ test('all nodes leave at the same time, and are one cluster with all data again'
   await isWhole(cluster);
 });
 
-test('a leader that is killed while it leaves is a member again', async () => {
+test('a leader that is killed while leaving rejoins after a restart', async () => {
   await using cluster = await start();
   for (const line of ['"group":1,.*"learner"', '"kind":"remove"']) {
     const { at } = await cluster.leader();

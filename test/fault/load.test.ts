@@ -9,16 +9,16 @@ import { until } from '../cluster/nodes.ts';
 import { FaultCluster } from './cluster.ts';
 import { isAcknowledged, numberIn, read, write } from './sql.ts';
 
-/** `LOADS=50 node --test test/fault/load.test.ts` interrupts so many. */
+/** The number of loads to interrupt. Set `LOADS=50` for a longer run. */
 const LOADS = Number(process.env['LOADS'] ?? 8);
 
-/** Some megabytes: the file, its copy and its way to the others take some tenths of a second. */
+/** A few megabytes, so that uploading and replicating the file takes a few hundred ms. */
 const ROWS = 20_000;
 
-/** Of each node after each restart. */
+/** The number of writes through each node after each restart. */
 const WRITES = 50;
 
-/** A SQLite file whose rows all say `mark`. */
+/** Creates a SQLite file in which every row contains `mark`. */
 function makeFile(directory: string, mark: number): Buffer {
   const file = path.join(directory, `load-${mark}.db`);
   const db = new DatabaseSync(file);
@@ -29,7 +29,7 @@ function makeFile(directory: string, mark: number): Buffer {
   return readFileSync(file);
 }
 
-/** Whether the file was loaded; null: nobody said. */
+/** Returns whether the file was loaded, or null if the outcome is unknown. */
 async function load(url: string, file: Buffer, signal: AbortSignal): Promise<boolean | null> {
   try {
     const response = await fetch(`${url}/db/load`, { method: 'POST', body: file, signal });
@@ -40,12 +40,12 @@ async function load(url: string, file: Buffer, signal: AbortSignal): Promise<boo
   }
 }
 
-/** What is left of loads on a node. */
+/** Lists the temporary files that loads have left on a node. */
 function remains(directory: string): readonly string[] {
   return readdirSync(path.join(directory, 'snapshots')).filter((name) => name.includes('.tmp'));
 }
 
-/** Waits until no load is under way and nothing is left of one. */
+/** Waits until no load is in progress and all temporary files are removed. */
 async function settled(cluster: FaultCluster): Promise<void> {
   await until('nothing to be left over', async () => {
     const response = await fetch(`${cluster.url(0)}/databases`);
@@ -59,7 +59,7 @@ async function settled(cluster: FaultCluster): Promise<void> {
   });
 }
 
-test(`${LOADS} loads are interrupted: the old content, or all of the new, is there`, async () => {
+test(`${LOADS} interrupted loads each leave the old or the complete new content`, async () => {
   await using cluster = await FaultCluster.start();
   let mark = 0;
   const first = await load(cluster.url(0), makeFile(cluster.directory, 0), AbortSignal.any([]));
@@ -76,10 +76,10 @@ test(`${LOADS} loads are interrupted: the old content, or all of the new, is the
     }, randomInt(1500));
     const outcome = await loading;
     clearTimeout(interrupt);
-    // It may have ended before.
+    // The load may have finished before the timer killed the node.
     if (kills) await cluster.kill(at);
     if (kills) await cluster.restart(at);
-    // Its end can be under way when the client leaves.
+    // The load may still complete after the client has disconnected.
     await settled(cluster);
     const seen = await until('a node to answer', async () => {
       const sql = 'SELECT CASE WHEN min(mark) = max(mark) THEN min(mark) ELSE -1 END FROM t';
@@ -96,7 +96,7 @@ test(`${LOADS} loads are interrupted: the old content, or all of the new, is the
   }
 });
 
-test('after a load all nodes restart, and keep what is written at once', async () => {
+test('after a load, writes made right after a full restart are kept', async () => {
   await using cluster = await FaultCluster.start();
   const file = makeFile(cluster.directory, 1);
   assert.equal(await load(cluster.url(0), file, AbortSignal.any([])), true);

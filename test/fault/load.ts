@@ -13,12 +13,12 @@ import { isAcknowledged, write as sendWrite } from './sql.ts';
 
 const VERIFY_MS = 30_000;
 
-/** After a failure on every node: requests that fail at once take a core from nodes that start. */
+/** The pause after a write fails on all nodes, so that retries leave CPU for starting nodes. */
 const OUTAGE_PAUSE_MS = 100;
 
 /**
- * The writers, ledger and audit of `quorlite demo`, for a cluster that a test breaks: every write
- * has an id and is sent once; what its client was told is compared with what is there.
+ * A write workload for fault tests, built on `quorlite demo`. Every write has an id and is sent
+ * once. At the end, the outcomes reported to the clients are compared with the database.
  */
 export class Load implements AsyncDisposable {
   readonly ledger: Ledger;
@@ -26,7 +26,7 @@ export class Load implements AsyncDisposable {
   readonly #end = new AbortController();
   readonly #running: Promise<unknown>;
 
-  /** Use the static method. */
+  /** Use `Load.start()` instead. */
   constructor(urls: readonly string[], writers: number) {
     this.#writers = writers;
     this.ledger = new Ledger(writers);
@@ -35,13 +35,13 @@ export class Load implements AsyncDisposable {
     );
   }
 
-  /** Makes the tables and starts to write through all of `urls`. */
+  /** Creates the tables and starts writing through all of `urls`. */
   static async start(urls: readonly string[], writers = 6): Promise<Load> {
     await setUp(urls, new AbortController().signal);
     return new Load(urls, writers);
   }
 
-  /** Waits until `count` more writes are acknowledged than are now. */
+  /** Waits until another `count` writes have been acknowledged. */
   async acknowledges(count: number): Promise<void> {
     const wanted = this.ledger.count('acknowledged') + count;
     await until(
@@ -51,13 +51,13 @@ export class Load implements AsyncDisposable {
     );
   }
 
-  /** Ends the writers once what they have under way is settled. */
+  /** Stops the writers and waits for their outstanding requests. */
   async stop(): Promise<void> {
     this.#end.abort();
     await this.#running;
   }
 
-  /** Stops, and holds the cluster to what the writers were told; asks the first of `urls`. */
+  /** Stops the writers and asserts that the data matches the responses they received. */
   async judge(urls: readonly string[]): Promise<Audit> {
     await this.stop();
     const { audit, violations } = await checkAtRest(urls[0] ?? '', this.ledger, this.#writers);
@@ -76,7 +76,7 @@ export class Load implements AsyncDisposable {
   }
 
   async #run(writer: number, urls: readonly string[]): Promise<void> {
-    // Each begins at another node, and goes on to the next one when a write fails.
+    // Each writer starts on a different node and moves to the next when a write fails.
     let node = writer;
     let failures = 0;
     const write = async (statements: readonly string[]): Promise<Outcome> => {
@@ -100,8 +100,8 @@ export class Load implements AsyncDisposable {
 }
 
 /**
- * Holds all nodes to equal content at one index. A node may miss a question: a connection from
- * before a network fault can end seconds after it healed. Then all are asked again.
+ * Asserts that all nodes have the same content at the same log index. Retries if a node does not
+ * respond, because a connection can still fail seconds after a network fault has ended.
  */
 async function assertEqualNodes(urls: readonly string[]): Promise<void> {
   await using port = portTo({ nodes: urls });

@@ -6,10 +6,10 @@ import { readCpuMicroseconds } from '../../bench/cpu.ts';
 import { until } from '../cluster/nodes.ts';
 import { FaultCluster, loopbackSpecs } from './cluster.ts';
 
-/** `DATABASES=1000 node --test test/fault/many-databases.test.ts` shows what the README says. */
+/** Run with `DATABASES=1000` to reproduce the figures in the README. */
 const COUNT = Number(process.env['DATABASES'] ?? 60);
 
-/** Clients at a time. */
+/** The number of concurrent clients. */
 const CLIENTS = 32;
 
 const IDLE_MS = 10_000;
@@ -27,7 +27,7 @@ async function write(url: string, name: string, sql: string): Promise<number> {
   return performance.now() - before;
 }
 
-/** Calls `each` for every database, by some clients at a time. */
+/** Calls `each` for every database, with up to `CLIENTS` calls at a time. */
 async function forAll<T>(each: (name: string, at: number) => Promise<T>): Promise<T[]> {
   const results: T[] = [];
   let next = 0;
@@ -55,7 +55,7 @@ function percentile(values: readonly number[], share: number): number {
   return Math.round(sorted[Math.floor(share * (sorted.length - 1))] ?? 0);
 }
 
-test(`${COUNT} databases cost nothing while nobody uses them, and survive a node`, async (t) => {
+test(`${COUNT} databases use few resources when idle, and survive a node failure`, async (t) => {
   await using cluster = await FaultCluster.start((at) => loopbackSpecs(at, []));
   const pids = cluster.nodes.map(({ pid }) => pid);
   const allAsleep = (): Promise<true> =>

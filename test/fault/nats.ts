@@ -13,7 +13,7 @@ interface Message<Body> {
   json(): Body;
 }
 
-/** What is used of NATS to read a stream. */
+/** The part of the NATS API needed to read a stream. */
 interface StreamReader<Body> {
   readonly streams: {
     getMessage(name: string, query: { readonly seq: number }): Promise<Message<Body> | null>;
@@ -40,13 +40,13 @@ export class NatsServer implements AsyncDisposable {
     return `nats://127.0.0.1:${this.#port}`;
   }
 
-  /** kill -9, and a new start. */
+  /** Kills the server with SIGKILL and starts it again. */
   async restart(): Promise<void> {
     await this.#kill();
     this.#process = this.#spawn();
   }
 
-  /** The messages of a stream from the first one on; waits for each. */
+  /** Yields the messages of a stream from the beginning, waiting for each to arrive. */
   async *messages<Body>(stream: string): AsyncGenerator<Message<Body>> {
     const { connect, jetstreamManager } = await loadNats();
     const connection = await until('NATS', () => connect({ servers: this.url }).catch(() => null));

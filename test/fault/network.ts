@@ -1,9 +1,9 @@
 /**
- * A small network inside the namespaces of an isolated test: a bridge, and a network namespace for
- * each node. This process sits at the bridge and reaches every node at all times.
+ * A virtual network for an isolated test: a bridge, and a network namespace for each node. The test
+ * process is attached to the bridge and can always reach every node.
  *
- * A cut is silent, as a failing switch is: the sender is given a hardware address that nobody has.
- * It takes no firewall, works one way, and holds for connections that exist.
+ * To cut a link, the sender's neighbor table gets an unused MAC address, so packets are silently
+ * dropped. This needs no firewall, works in one direction, and affects existing connections.
  */
 import path from 'node:path';
 
@@ -11,7 +11,7 @@ import type { NodeSpec } from '../../src/cli/processes.ts';
 import { QUICK_ELECTIONS } from './cluster.ts';
 import { run } from './isolated.ts';
 
-/** For `isolatedTest`: a mount for the names of namespaces, a bridge, a namespace with a cable. */
+/** The `needs` commands for `isolatedTest`: they create a bridge, a namespace and a veth pair. */
 export const NETWORK_NEEDS: string =
   'mkdir -p /run/netns; mount -t tmpfs tmpfs /run/netns; ip link add b0 type bridge; ' +
   'ip netns add x; ip link add v0 type veth peer name e0 netns x; nsenter --net=/run/netns/x true';
@@ -22,7 +22,7 @@ const PEERS = 4002;
 const NOBODY = '02:00:00:00:00:ff';
 const INTERFACE = 'eth0';
 
-/** Links from one node to another, by position. */
+/** A one-way link between two nodes, identified by their indexes. */
 export interface Way {
   readonly from: number;
   readonly to: number;
@@ -32,7 +32,7 @@ export interface Way {
 export class Network {
   readonly #count: number;
 
-  /** Makes it; at most one in a process. */
+  /** Creates the network. A process can create only one. */
   constructor(count: number) {
     this.#count = count;
     run('mkdir', '-p', '/run/netns');
@@ -45,11 +45,11 @@ export class Network {
     for (const way of this.#ways()) this.#reach(way, hardwareOf(way.to));
   }
 
-  /** Nodes that live in it. */
+  /** Returns the specs of nodes that run in this network. */
   specs(directory: string, args: readonly string[] = QUICK_ELECTIONS): readonly NodeSpec[] {
     const nodes = Array.from({ length: this.#count }, (_, at) => at);
     const join = nodes.map((at) => `${addressOf(at)}:${PEERS}`).join(',');
-    // Peers off loopback must know each other.
+    // Peers on non-loopback addresses must authenticate each other.
     const cluster = ['--bootstrap-expect', String(this.#count), '--cluster-secret', 'test'];
     cluster.push('--allow-anonymous');
     return nodes.map((at) => ({
@@ -62,28 +62,28 @@ export class Network {
     }));
   }
 
-  /** From now on nothing that `from` sends reaches `to`. */
+  /** Drops all packets on the given one-way links. */
   cut(...ways: readonly Way[]): void {
     for (const way of ways) this.#reach(way, NOBODY);
   }
 
-  /** Cuts both ways between two nodes. */
+  /** Cuts the link between two nodes in both directions. */
   part(one: number, other: number): void {
     this.cut({ from: one, to: other }, { from: other, to: one });
   }
 
-  /** Everybody reaches everybody. */
+  /** Restores all links that were cut. */
   heal(): void {
     for (const way of this.#ways()) this.#reach(way, hardwareOf(way.to));
   }
 
-  /** What reaches this node goes through a cable of so many megabits a second, and its queue. */
+  /** Limits the node's incoming traffic to `megabits` per second. */
   slow(at: number, megabits: number): void {
     const shape = ['tbf', 'rate', `${megabits}mbit`, 'burst', '64kb', 'latency', '100ms'];
     run('tc', 'qdisc', 'replace', 'dev', `v${at}`, 'root', ...shape);
   }
 
-  /** Each node loses this share of the packets that reach it from other nodes. */
+  /** Makes each node drop this fraction of the packets from other nodes. */
   lose(share: number): void {
     for (let at = 0; at < this.#count; at++) {
       const random = ['-m', 'statistic', '--mode', 'random', '--probability', String(share)];

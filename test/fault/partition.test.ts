@@ -7,13 +7,13 @@ import { Load } from './load.ts';
 import { Network, NETWORK_NEEDS } from './network.ts';
 import { isAcknowledged, numberIn, read, write } from './sql.ts';
 
-/** Beyond what the protocol takes: processes, sockets and a machine with other work. */
+/** Extra time beyond the protocol's timeouts, for scheduling and I/O on a busy machine. */
 const SLACK_MS = 1500;
 
 const file = import.meta.filename;
 const COUNT = 'SELECT count(*) FROM t';
 
-/** A cluster in a network of its own, with the table `t` and one row, and who leads it. */
+/** Starts a cluster in its own network, with one row in table `t`, and finds the leader. */
 async function startApart(
   count: number,
 ): Promise<{ readonly network: Network; readonly cluster: FaultCluster; readonly lead: Lead }> {
@@ -26,7 +26,7 @@ async function startApart(
   return { network, cluster, lead };
 }
 
-/** Waits until the node no longer says that it leads; how long that took. */
+/** Waits until the node steps down as leader, and returns the elapsed milliseconds. */
 async function deposed(cluster: FaultCluster, at: number): Promise<number> {
   const since = performance.now();
   await until('the old leader to step down', async () => {
@@ -56,8 +56,8 @@ isolatedTest({
       write(old, ['INSERT INTO t VALUES (2)'], 5000),
     ] as const;
     const took = await deposed(cluster, lead.at);
-    // It judges once an election timeout, and what it heard just before the cut still counts.
-    assert.ok(took < 2 * ELECTION_MS + SLACK_MS, `it led for ${took} ms more`);
+    // The leader checks its quorum once per election timeout, and the first check may pass.
+    assert.ok(took < 2 * ELECTION_MS + SLACK_MS, `the leader took ${took} ms to step down`);
     const next = await cluster.leader(one, other);
     assert.ok(next.term > lead.term);
     const third = await write(cluster.url(next.at), ['INSERT INTO t VALUES (3)']);
@@ -70,7 +70,7 @@ isolatedTest({
     network.heal();
     await cluster.ready();
     assert.equal((await cluster.leader()).at, next.at, 'it follows the one that was elected');
-    // Its own write was never on a majority, and another entry is in its place.
+    // The old leader's write never reached a majority and was overwritten in the log.
     const found = await read(old, 'linearizable', 'SELECT sum(id) FROM t');
     assert.equal(numberIn(found), 4, found.text);
     await load.judge(cluster.urls);
@@ -90,7 +90,7 @@ isolatedTest({
     const [one = -1, other = -1] = cluster.others(lead.at);
     network.cut({ from: one, to: lead.at }, { from: other, to: lead.at });
     const took = await deposed(cluster, lead.at);
-    assert.ok(took < 2 * ELECTION_MS + SLACK_MS, `it led for ${took} ms more`);
+    assert.ok(took < 2 * ELECTION_MS + SLACK_MS, `the leader took ${took} ms to step down`);
     const next = await cluster.leader(one, other);
     assert.ok(next.term > lead.term);
     await load.acknowledges(50);
@@ -102,14 +102,14 @@ isolatedTest({
 
 isolatedTest({
   file,
-  name: 'E10: a node that sees only one other disturbs nobody',
+  name: 'E10: a node that can reach only one peer does not disrupt the cluster',
   own: 'network',
   needs: NETWORK_NEEDS,
   scenario: async () => {
     const { network, cluster, lead } = await startApart(3);
     await using _ = cluster;
     const [bridge = -1, apart = -1] = cluster.others(lead.at);
-    // Without writes its log stays as good as the others': it could win, if somebody let it.
+    // Without writes, the node's log stays up to date, so it is eligible to win an election.
     await cluster.ready();
     network.part(lead.at, apart);
     await until('the node to miss its leader', async () => {
@@ -133,7 +133,7 @@ isolatedTest({
 
 isolatedTest({
   file,
-  name: 'E10: where only one node of five sees a majority, that one comes to lead',
+  name: 'E10: the only node of five that can reach a majority becomes the leader',
   own: 'network',
   needs: NETWORK_NEEDS,
   scenario: async () => {
@@ -160,7 +160,7 @@ isolatedTest({
 
 isolatedTest({
   file,
-  name: 'packet loss costs time and no write',
+  name: 'packet loss delays writes but loses none',
   own: 'network',
   needs: `${NETWORK_NEEDS}; iptables -A INPUT -m statistic --mode random --probability 0.1 -j DROP`,
   scenario: async () => {

@@ -6,13 +6,13 @@ import { ELECTION_MS, FaultCluster } from './cluster.ts';
 import { Load } from './load.ts';
 import { isAcknowledged, numberIn, read, write } from './sql.ts';
 
-/** Holds until a stopped node has missed several elections' worth of heartbeats. */
+/** Waits for three election timeouts. */
 async function longerThanAnElection(): Promise<void> {
   const end = performance.now() + 3 * ELECTION_MS;
   await until('longer than an election', () => (performance.now() >= end ? true : null));
 }
 
-test('D1, E15: a leader that was stopped for a while answers nothing stale', async () => {
+test('D1, E15: a leader that was paused returns no stale data when it resumes', async () => {
   await using cluster = await FaultCluster.start();
   const { at: old } = await cluster.leader();
   const others = cluster.others(old);
@@ -24,12 +24,12 @@ test('D1, E15: a leader that was stopped for a while answers nothing stale', asy
   const second = await write(cluster.url(next.at), ['INSERT INTO t VALUES (2)']);
   assert.ok(isAcknowledged(second), second.text);
   cluster.signal(old, 'SIGCONT');
-  // The first answer of the node that slept must know what happened meanwhile.
+  // The resumed node's first response must include the write made while it was paused.
   const found = await read(cluster.url(old), 'linearizable', 'SELECT count(*) FROM t');
   assert.equal(numberIn(found), 2, found.text);
 });
 
-test('E15: a follower stopped for longer than an election causes none when it wakes', async () => {
+test('E15: a follower that resumes after a long pause causes no election', async () => {
   await using cluster = await FaultCluster.start();
   const before = await cluster.leader();
   await using load = await Load.start([cluster.url(before.at)]);
@@ -48,7 +48,7 @@ test('E15: a follower stopped for longer than an election causes none when it wa
   await load.judge(cluster.urls);
 });
 
-test('/status of a node answers while the others are stopped', async () => {
+test('/status responds while the other nodes are paused', async () => {
   await using cluster = await FaultCluster.start();
   const { at: leader } = await cluster.leader();
   for (const at of cluster.others(leader)) cluster.signal(at, 'SIGSTOP');
@@ -57,7 +57,7 @@ test('/status of a node answers while the others are stopped', async () => {
     await fetch(cluster.url(leader) + path, { signal: leaving.signal });
     return path;
   };
-  // The first asks the others and waits for them, as it should.
+  // /nodes blocks on the paused peers, but that must not delay /status.
   const waiting = asked('/nodes?ver=2&timeout=10s').catch(() => 'given up');
   const states = Array.from({ length: 5 }, () => asked('/status'));
   assert.equal(await Promise.race([waiting, Promise.all(states).then(() => 'status')]), 'status');

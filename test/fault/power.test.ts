@@ -8,12 +8,12 @@ import { FaultCluster, loopbackSpecs } from './cluster.ts';
 import { isolatedTest, run } from './isolated.ts';
 import { Load } from './load.ts';
 
-/** Three nodes with their journals, in a file with holes. */
+/** The size of the sparse disk image, enough for three nodes and their journals. */
 const DISK_BYTES = 512 * 1024 * 1024;
-/** Nothing is written to the disk on the file system's own account while the test runs. */
+/** A long commit interval keeps ext4 from flushing by itself during the test. */
 const OPTIONS = 'loop,commit=300';
 
-/** A disk of its own: an image in memory, with ext4 on it, mounted at `at`. */
+/** An in-memory ext4 disk image, mounted at `at`, that can simulate a power loss. */
 class PowerlessDisk implements AsyncDisposable {
   readonly at: string;
   readonly #folder: string;
@@ -21,7 +21,7 @@ class PowerlessDisk implements AsyncDisposable {
   #image: string;
   #losses = 0;
 
-  /** Use the static method. */
+  /** Use the static factory method instead. */
   constructor(folder: string) {
     this.#folder = folder;
     this.#images = path.join(folder, 'images');
@@ -41,8 +41,8 @@ class PowerlessDisk implements AsyncDisposable {
   }
 
   /**
-   * The power fails: what is in the image now is what the disk has got, and the cache of the file
-   * system above it is gone. Nobody has files open there.
+   * Simulates a power loss: keeps the data that has reached the image, and discards the file
+   * system's cache. No files on the disk may be open.
    */
   losePower(): void {
     const survived = path.join(this.#images, `disk.${++this.#losses}`);
@@ -62,7 +62,7 @@ class PowerlessDisk implements AsyncDisposable {
 
 isolatedTest({
   file: import.meta.filename,
-  name: 'L13, R10: the power of all machines fails under writers: what was acknowledged is there',
+  name: 'L13, R10: acknowledged writes survive a power loss on all machines under load',
   own: 'mounts',
   needs:
     'd=$(mktemp -d); trap "umount $d/m || true; rm -r $d" EXIT; mkdir $d/m; ' +

@@ -16,13 +16,13 @@ interface Report {
   readonly recovered: string | null;
 }
 
-/** Waits until a node has so many rows itself. */
+/** Waits until the node's local copy has `rows` rows. */
 async function has(url: string, db: string, rows: number): Promise<void> {
   await until(`${rows} rows of ${db} on ${url}`, async () => {
     try {
       return (await ask(url, `query?level=none&db=${db}`, COUNT)) === rows ? true : null;
     } catch {
-      // It does not know the database or the table yet.
+      // The node does not have the database or the table yet.
       return null;
     }
   });
@@ -40,7 +40,7 @@ async function recover(directory: string, ...args: readonly string[]): Promise<R
   return JSON.parse(stdout) as Report;
 }
 
-test('one node of three becomes a cluster with all it had, which others can join', async () => {
+test('recover turns one of three nodes into a joinable cluster with its data', async () => {
   await using cluster = await FaultCluster.start();
   const [first = '', second = '', third = ''] = cluster.urls;
   const [kept, lost, old] = cluster.nodes.map(({ spec }) => spec.directory) as [

@@ -8,7 +8,7 @@ import { until } from '../cluster/nodes.ts';
 import { FaultCluster, loopbackSpecs, QUICK_ELECTIONS } from './cluster.ts';
 import { Load } from './load.ts';
 
-/** The log is cut so soon that a node that was away needs a copy of the state. */
+/** Compacts the log so early that a node that was down needs a snapshot. */
 const SHORT_LOG = ['--compact-bytes', '64KiB', '--trailing-bytes', '4KiB'];
 
 /** Three nodes; one of them was killed and has missed more than the log keeps. */
@@ -16,7 +16,7 @@ interface Outdated extends AsyncDisposable {
   readonly cluster: FaultCluster;
   readonly load: Load;
   readonly away: number;
-  /** The state of the node that is away. */
+  /** The database directory of the killed node. */
   readonly folder: string;
 }
 
@@ -39,7 +39,7 @@ async function startOutdated(): Promise<Outdated> {
   return { cluster, load, away, folder, [Symbol.asyncDispose]: () => kept.disposeAsync() };
 }
 
-test('S12: a copy replaces the state, also for a node that is killed right after', async () => {
+test('S12: an installed snapshot survives a kill right after the installation', async () => {
   await using started = await startOutdated();
   const { cluster, load, away, folder } = started;
   cluster.node(away).start();
@@ -49,7 +49,7 @@ test('S12: a copy replaces the state, also for a node that is killed right after
   await cluster.ready();
   await load.judge(cluster.urls);
   await cluster.kill(away);
-  // Whatever a checkpoint left beside it.
+  // The database file must be intact, even if the kill interrupted a checkpoint.
   const database = new DatabaseSync(path.join(folder, 'main.db'), { readOnly: true });
   const check = database.prepare('PRAGMA integrity_check').all();
   assert.deepEqual(check.map(Object.values), [['ok']]);
@@ -58,7 +58,7 @@ test('S12: a copy replaces the state, also for a node that is killed right after
   await load.judge(cluster.urls);
 });
 
-test('S12: what a killed node left of a copy on its way is removed at the next start', async () => {
+test('S12: a partial snapshot left by a killed node is removed at the next start', async () => {
   await using started = await startOutdated();
   const { cluster, load, away, folder } = started;
   const unfinished = ['main.db.tmp', 'main.db-wal.tmp', 'main.state.next'];

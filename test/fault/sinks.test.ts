@@ -19,7 +19,7 @@ interface Transaction {
   readonly changes: readonly { readonly after?: { readonly id: number } }[];
 }
 
-/** Ids of rows in the order in which they came, each once. */
+/** Collects row ids in order of arrival, ignoring duplicates. */
 class Received {
   readonly #ids = new Set<string>();
   readonly rows: number[] = [];
@@ -46,14 +46,14 @@ class Received {
   }
 }
 
-test('a sink has every row in order, though it fails, and leaders die', async (t) => {
+test('a sink receives every row in order despite sink and leader failures', async (t) => {
   await using cluster = await FaultCluster.start();
   await using db = connect({ nodes: cluster.urls, timeoutMs: 60_000 });
   const received = new Received();
   let requests = 0;
   const receiver = createServer((request, response) => {
     void text(request).then((body) => {
-      // Of two that it has, one is said to have failed, and one in four is not taken.
+      // Reject every fourth request, and report failure for some requests that were stored.
       const isTaken = ++requests % 4 > 0;
       if (isTaken) for (const one of JSON.parse(body) as Transaction[]) received.take(one);
       response.statusCode = isTaken && requests % 3 > 0 ? 202 : 503;
@@ -65,7 +65,7 @@ test('a sink has every row in order, though it fails, and leaders die', async (t
   const { port } = receiver.address() as AddressInfo;
   const file = { url: 'file:rows.jsonl', tables: ['row'] };
   const http = { url: `http://127.0.0.1:${port}/`, tables: ['ROW'], retryMs: 10, retryMaxMs: 20 };
-  // Nobody listens there: no write waits for it.
+  // An unreachable sink, which must not block writes.
   const dead = { url: 'http://127.0.0.1:1/' };
   await db.databases.configure('main', { sinks: { file, http, dead } });
   await db.batch(['CREATE TABLE row (id INTEGER PRIMARY KEY)', 'CREATE TABLE other (a)']);
@@ -93,13 +93,13 @@ test('a sink has every row in order, though it fails, and leaders die', async (t
       const lines = readFileSync(path, 'utf8').trim().split('\n');
       for (const line of lines) inFiles.take(JSON.parse(line) as Transaction);
     } catch {
-      // It has never led.
+      // A node that was never the leader has no sink file.
     }
   }
   assert.deepEqual(new Set(inFiles.rows).size, ROWS);
 });
 
-test('NATS JetStream has every row once, also when it was away', async () => {
+test('NATS JetStream receives every row once, even across an outage', async () => {
   await using nats = await NatsServer.start();
   await using cluster = await FaultCluster.start();
   await using db = connect({ nodes: cluster.urls, timeoutMs: 60_000 });

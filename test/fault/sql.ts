@@ -1,19 +1,19 @@
-/** One request to one node, as it is: what it answers is the point. */
+/** Sends single requests without retries, so that tests see exactly how a node responds. */
 
 import assert from 'node:assert/strict';
 import { type IncomingMessage, request } from 'node:http';
 import { text as readText } from 'node:stream/consumers';
 
-/** An answer, or the reason why there was none. */
+/** An HTTP response, or the reason why none arrived. */
 export interface Answered {
-  /** 0: no answer came. */
+  /** The HTTP status, or 0 if no response arrived. */
   readonly status: number;
   readonly text: string;
-  /** `X-QUORLITE-ERROR`; empty when there is none. */
+  /** The `X-QUORLITE-ERROR` header, or an empty string if it is absent. */
   readonly code: string;
 }
 
-/** How long a request is waited for beyond the time it gives the server. */
+/** How much longer than the server-side timeout the client waits for a response. */
 const PATIENCE_MS = 10_000;
 
 /** Writes `statements` through the node at `url`. */
@@ -25,7 +25,7 @@ export async function write(
   return post(url, `/db/execute?transaction&timeout=${timeoutMs}ms`, { statements, timeoutMs });
 }
 
-/** Reads with one statement; the answer has its rows as rqlite gives them. */
+/** Runs one query. The response has the rows in rqlite's format. */
 export async function read(
   url: string,
   level: 'none' | 'weak' | 'linearizable' | 'strong',
@@ -36,7 +36,7 @@ export async function read(
   return post(url, `/db/query?level=${level}&timeout=${timeoutMs}ms`, { statements, timeoutMs });
 }
 
-/** Sends one statement that must succeed; gives the first value of its result, or null. */
+/** Sends one statement that must succeed. Returns the first value of its result, or null. */
 export async function ask(url: string, route: string, sql: string): Promise<unknown> {
   const response = await fetch(`${url}/db/${route}&timeout=10s`, {
     method: 'POST',
@@ -49,7 +49,7 @@ export async function ask(url: string, route: string, sql: string): Promise<unkn
   return results[0]?.values?.[0]?.[0] ?? null;
 }
 
-/** The one number a read found; null when it was not answered. */
+/** Returns the number in a query's first row and column, or null if the query failed. */
 export function numberIn(answer: Answered): number | null {
   if (answer.status !== 200) return null;
   const document = JSON.parse(answer.text) as {
@@ -59,14 +59,14 @@ export function numberIn(answer: Answered): number | null {
   return typeof value === 'number' ? value : null;
 }
 
-/** Whether a write was acknowledged, each statement of it. */
+/** Whether a write was acknowledged and all its statements succeeded. */
 export function isAcknowledged(answer: Answered): boolean {
   return answer.status === 200 && answer.code === '' && !answer.text.includes('"error"');
 }
 
 /**
- * A POST of JSON, or a GET without `body`. For requests that are sent in a loop: `fetch` takes
- * several times the processor time.
+ * Sends a JSON POST, or a GET if `body` is null. Use it in loops, where `fetch` would need several
+ * times more CPU.
  */
 export async function send(url: string, body: string | null, timeoutMs: number): Promise<Answered> {
   const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();

@@ -6,7 +6,7 @@ import { Load } from './load.ts';
 
 const TRANSFERS = 100;
 
-test('D10: leadership moves all the time under writers, and each write happens once', async () => {
+test('D10: each write is applied once during repeated leadership transfers', async () => {
   await using cluster = await FaultCluster.start((directory) => loopbackSpecs(directory));
   await using load = await Load.start(cluster.urls);
   let moved = 0;

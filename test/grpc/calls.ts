@@ -2,7 +2,7 @@ import { on } from 'node:events';
 
 import type { Message, ReflectionClient } from './reflection-client.ts';
 
-/** Paths of methods. */
+/** The full names of the gRPC methods. */
 export const METHOD = {
   execute: 'quorlite.v1.Sql/Execute',
   query: 'quorlite.v1.Sql/Query',
@@ -17,13 +17,13 @@ export const METHOD = {
 
 /** A call that a test drives message by message. */
 export interface Dialog {
-  /** Sends `request`, if there is one, and resolves with the next response; undefined: the end. */
+  /** Sends `request`, if given. Returns the next response, or undefined if the call has ended. */
   next(request?: object): Promise<Message | undefined>;
   end(request?: object): void;
   cancel(): void;
 }
 
-/** Begins a call. */
+/** Starts a streaming call. */
 export async function dialog(client: ReflectionClient, method: string): Promise<Dialog> {
   const call = await client.open(method);
   // Unlike the stream's own iterator, this one delivers all messages before an error.

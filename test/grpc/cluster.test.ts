@@ -14,7 +14,7 @@ import { type Message, ReflectionClient } from './reflection-client.ts';
 const cluster = await LibraryCluster.start(3, {
   grpc: { listen: '127.0.0.1:0' },
   electionTimeoutMs: 3000,
-  // Longer than a test waits: only the server's rollback lets the next write in.
+  // These exceed the test's timeouts, so only a rollback can unblock the next write.
   transactionLimits: { idleMs: 50_000, totalMs: 60_000 },
 });
 const leaderAt = await cluster.leader();
@@ -155,7 +155,7 @@ test('Execute and Query say what is wrong with a request', async () => {
 });
 
 test('Batch gives every statement its own commit and result, unless it is atomic', async () => {
-  // OR ROLLBACK would take back the statements before it if they shared a transaction.
+  // OR ROLLBACK would undo the earlier statements if they shared a transaction.
   await db.execute`CREATE TABLE batch (id INTEGER PRIMARY KEY)`;
   const since = String(db.index);
   const ids = Array.from({ length: 500 }, (_, at) => (at === 250 ? 1 : at + 1));
@@ -199,7 +199,7 @@ test('metadata selects a database, and makes a write idempotent across nodes', a
   });
 });
 
-test('Transaction commits with COMMIT, and rolls back at any other end', async () => {
+test('Transaction commits on COMMIT, and rolls back if it ends in any other way', async () => {
   await db.execute`CREATE TABLE tx (how)`;
   for (const how of ['cancel', 'end', 'error', 'ROLLBACK', 'COMMIT']) {
     const call = await dialog(follower, METHOD.transaction);
@@ -218,7 +218,7 @@ test('Transaction commits with COMMIT, and rolls back at any other end', async (
   assert.equal(await read('SELECT * FROM tx'), 'COMMIT\n');
 });
 
-test('a read-only Transaction sees one state while others write', async () => {
+test('a read-only Transaction sees one snapshot during concurrent writes', async () => {
   const call = await dialog(follower, METHOD.transaction);
   const count = one('SELECT count(*) FROM sqlite_schema');
   const before = await call.next({ ...count, read_only: true });
@@ -236,7 +236,7 @@ test('Query waits for a client that does not read, and ends when it cancels', as
   const slow = await dialog(follower, METHOD.query);
   slow.end(rows(2000));
   await slow.next();
-  // This is more than a result may have at once. The shorter query would have ended meanwhile.
+  // This result exceeds the limit for one response. The first query must still be blocked.
   const pieces = await follower.call<{ rows?: unknown[] }>(METHOD.query, rows(7000));
   assert.equal(pieces.flatMap((piece) => piece.rows ?? []).length, 7000);
   assert.equal(await inFlight(), 1);
@@ -244,7 +244,7 @@ test('Query waits for a client that does not read, and ends when it cancels', as
   await until('the query has ended', async () => ((await inFlight()) === 0 ? true : null));
 });
 
-test('a node that stops ends Watch and Changes, and lets a transaction finish', async () => {
+test('shutdown ends Watch and Changes calls, and lets a transaction finish', async () => {
   assert.deepEqual(await follower.call(METHOD.check, {}), [{ status: 'SERVING' }]);
   await assert.rejects(follower.call(METHOD.check, { service: 'no' }), { code: status.NOT_FOUND });
   const watch = await dialog(follower, METHOD.watch);

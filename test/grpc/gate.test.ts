@@ -50,7 +50,7 @@ function as(user: string, password = 'x'): Record<string, string> {
   return { authorization: `Basic ${btoa(`${user}:${password}`)}` };
 }
 
-/** The ways to send `sql` that succeed. */
+/** Sends `sql` through each gRPC method and returns the names of those that succeed. */
 async function allowed(sql: string, fields: Record<string, string>): Promise<string> {
   const ways = {
     execute: [METHOD.execute, one(sql)],

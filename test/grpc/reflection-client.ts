@@ -37,7 +37,7 @@ interface Reflected {
 const FORM = { keepCase: true, longs: String, enums: String };
 const REFLECT = 'grpc.reflection.v1.ServerReflection/ServerReflectionInfo';
 const REFLECTION = '@grpc/reflection/build/proto/grpc/reflection/v1/reflection.proto';
-/** Field 1 of a `FileDescriptorSet`, with a length. */
+/** The protobuf tag of field 1 (length-delimited) of a `FileDescriptorSet`. */
 const FILE_TAG = 0x0a;
 
 /** One connection to any gRPC server with reflection. */
@@ -59,7 +59,7 @@ export class ReflectionClient implements Disposable {
     return answer?.list_services_response?.service.map(({ name }) => name).toSorted() ?? [];
   }
 
-  /** All responses to one request for `package.Service/Method`. */
+  /** Sends one request to `package.Service/Method` and returns all responses. */
   async call<Response = Message>(
     method: string,
     request: object,
@@ -70,7 +70,7 @@ export class ReflectionClient implements Disposable {
     return call.toArray() as Promise<Response[]>;
   }
 
-  /** Begins a call. On the wire, methods of all kinds are streams in both directions. */
+  /** Starts a call. On the wire, every kind of gRPC method is a bidirectional stream. */
   async open(method: string, fields: Fields = {}): Promise<ClientDuplexStream<object, object>> {
     const [service = '', name = ''] = method.split('/');
     if (!(service in this.#known)) await this.#learn(service);
@@ -104,7 +104,7 @@ if (import.meta.main) {
   using client = new ReflectionClient(address);
   if (method === undefined) process.stdout.write(`${(await client.list()).join('\n')}\n`);
   else {
-    // A JavaScript literal: the requests in ReSqlite's README are not JSON.
+    // Evaluate the input as JavaScript, because the requests in ReSqlite's README are not JSON.
     const request = runInNewContext(`(${await text(process.stdin)})`) as object;
     for (const response of await client.call(method, request))
       process.stdout.write(`${JSON.stringify(response)}\n`);

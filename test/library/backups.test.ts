@@ -33,7 +33,7 @@ async function countOf(db: Quorlite): Promise<unknown> {
   return (await db.query`SELECT count(*) AS n FROM city`)[0]?.['n'];
 }
 
-/** Resolves once everything is stored that `db` has written. */
+/** Waits until a backup contains all writes made through `db`. */
 async function stored(db: Quorlite, name: string): Promise<void> {
   await until('a backup', async () => {
     const record = await readFile(join(folder, `${name}.newest.json`), 'utf8').catch(() => '{}');
@@ -42,7 +42,7 @@ async function stored(db: Quorlite, name: string): Promise<void> {
   });
 }
 
-test('a backup with its time becomes the beginning of another database', async () => {
+test('a new database is restored from a timestamped backup', async () => {
   const autoBackup = await configure('a', { interval: '50ms', timestamp: true });
   {
     await using db = await open({ directory: join(root, 'first'), autoBackup });
@@ -58,14 +58,14 @@ test('a backup with its time becomes the beginning of another database', async (
   );
   const autoRestore = await configure('a', { timeout: '10s' });
   for (const cities of [1, 2]) {
-    // The second time there is data.
+    // On the second open the directory has data, so nothing is restored.
     await using db = await open({ directory: join(root, 'second'), autoRestore });
     assert.equal(await countOf(db), cities);
     await db.execute`INSERT INTO city VALUES ('Bergen')`;
   }
 });
 
-test('a database that is closed while it waits for its backup does not begin empty', async () => {
+test('a database closed during its restore does not start empty next time', async () => {
   const asked = Promise.withResolvers<void>();
   const server = createServer(() => asked.resolve());
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -92,7 +92,7 @@ test('a database that is closed while it waits for its backup does not begin emp
   assert.equal(await countOf(db), 1);
 });
 
-test('without its backup a new database begins empty, or not at all', async () => {
+test('a missing backup fails open(), unless continue_on_failure is set', async () => {
   const needed = await configure('none', {});
   const directory = join(root, 'third');
   await assert.rejects(open({ directory, autoRestore: needed }), {

@@ -1,4 +1,4 @@
-/** The remote client gives what the library gives. */
+/** Tests that the remote client returns the same results as the embedded library. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -27,7 +27,7 @@ const VALUES = [
   Uint8Array.of(0, 1, 255),
 ];
 
-/** What a call gives, or how it fails. */
+/** Returns a call's result or its error. */
 async function outcome(run: () => Promise<unknown>): Promise<unknown> {
   try {
     return await run();
@@ -83,7 +83,7 @@ const CALLS: Readonly<Record<string, (db: Quorlite) => Promise<unknown>>> = {
     db.query('SELECT 1', [], { level: 'none', atLeastIndex: 1e9, timeoutMs: 50 }),
 };
 
-test('a remote client gives what the library gives', async (t) => {
+test('a remote client returns the same results as the library', async (t) => {
   await using cluster = await LibraryCluster.start(1);
   const db = cluster.node(0);
   // Options that are undefined keep their defaults.

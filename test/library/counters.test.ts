@@ -13,9 +13,10 @@ import { PACKAGES, skip } from '../compat/clients.ts';
 const SOURCE = new URL('../../src/', import.meta.url).href;
 const EXAMPLES = new URL('../../examples/', import.meta.url);
 
-test('counter.ts goes on when one of its processes is killed', (t) => runCounter(t, 'counter.ts'));
+test('counter.ts continues when one of its processes is killed', (t) =>
+  runCounter(t, 'counter.ts'));
 
-test('drizzle.mjs goes on when one of its processes is killed', { skip }, (t) =>
+test('drizzle.mjs continues when one of its processes is killed', { skip }, (t) =>
   runCounter(t, 'drizzle.mjs'),
 );
 

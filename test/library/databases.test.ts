@@ -1,4 +1,4 @@
-/** Several databases of one cluster, in the process and over HTTP. */
+/** Tests multiple databases in one cluster, in-process and over HTTP. */
 import assert from 'node:assert/strict';
 import { createReadStream } from 'node:fs';
 import { readFile } from 'node:fs/promises';
@@ -22,7 +22,7 @@ const CALLS: Readonly<Record<string, (db: Quorlite, folder: string) => Promise<v
     await db.execute`DROP TABLE t`;
     assert.deepEqual(await shop.database('main').query`SELECT name FROM sqlite_schema`, []);
   },
-  'transactions, streams, batches and backups are of the database': async (db, folder) => {
+  'transactions, streams, batches and backups use the selected database': async (db, folder) => {
     await db.databases.create('shop');
     const shop = db.database('shop');
     await shop.batch(['CREATE TABLE t (a)', 'INSERT INTO t VALUES (1)']);
@@ -45,7 +45,7 @@ const CALLS: Readonly<Record<string, (db: Quorlite, folder: string) => Promise<v
     await shop.backup(join(folder, 'shop.sql'), { format: 'sql' });
     assert.match(await readFile(join(folder, 'shop.sql'), 'utf8'), /CREATE TABLE t \(a\)/);
   },
-  'to close another database closes nothing': async (db) => {
+  'closing a secondary handle keeps the client open': async (db) => {
     await db.databases.create('shop');
     const shop = db.database('shop');
     await shop.close();
@@ -53,7 +53,7 @@ const CALLS: Readonly<Record<string, (db: Quorlite, folder: string) => Promise<v
     assert.deepEqual(await db.query`SELECT 1 a`, [{ a: 1 }]);
     assert.deepEqual(await shop.query`SELECT 1 a`, [{ a: 1 }]);
   },
-  'a name is given, taken and lost': async (db) => {
+  'databases can be created, renamed and dropped': async (db) => {
     await db.databases.create('old');
     await db.database('old').execute`CREATE TABLE t AS SELECT 7 a`;
     await db.databases.rename('old', 'new');
@@ -72,7 +72,7 @@ const CALLS: Readonly<Record<string, (db: Quorlite, folder: string) => Promise<v
     await assert.rejects(db.databases.rename('copy', 'a/b'), { code: 'invalid-request' });
     await assert.rejects(db.databases.create('..'), { message: /a name has 1 to 64 letters/ });
   },
-  'settings hold for one database, and go with its copies': async (db) => {
+  'settings apply to one database, and its copies inherit them': async (db) => {
     await db.databases.create('small');
     await db.databases.configure('small', { maxBytes: 65_536, vacuumIntervalMs: 60_000 });
     await db.databases.configure('small', { vacuumIntervalMs: 0 });
@@ -106,7 +106,7 @@ const CALLS: Readonly<Record<string, (db: Quorlite, folder: string) => Promise<v
     await db.databases.load('loaded', createReadStream(file));
     assert.deepEqual(await db.database('loaded').query`SELECT a FROM t`, [{ a: 7 }]);
   },
-  'a file is loaded whatever its statements are limited to, up to the largest size': async (
+  'loading a file ignores the statement limits, but respects the database size limit': async (
     db,
     folder,
   ) => {
@@ -123,12 +123,12 @@ const CALLS: Readonly<Record<string, (db: Quorlite, folder: string) => Promise<v
     await assert.rejects(db.databases.load('small', file), error);
     assert.equal((await db.database('small').get`SELECT max(rowid) m FROM large`)?.['m'], 200_000);
   },
-  'a backup that cannot be written is given up': async (db, folder) => {
+  'a backup that cannot be written is aborted': async (db, folder) => {
     for (let count = 0; count < 12; count++)
       await assert.rejects(db.backup(join(folder, 'missing', 'saved.db')), /ENOENT/);
     await db.backup(join(folder, 'saved.db'));
   },
-  'what cannot be loaded leaves everything as it was': async (db, folder) => {
+  'a failed load changes nothing': async (db, folder) => {
     const missing = { code: 'disk', message: /^Cannot read the data to load: ENOENT/ };
     await assert.rejects(db.databases.load('main', join(folder, 'missing.db')), missing);
     const broken = async function* (): AsyncGenerator<Uint8Array> {
@@ -146,7 +146,7 @@ const CALLS: Readonly<Record<string, (db: Quorlite, folder: string) => Promise<v
   },
 };
 
-test('the library and its client have many databases', async (t) => {
+test('the library and the remote client support multiple databases', async (t) => {
   await using cluster = await LibraryCluster.start(1);
   await using remote = connect({ nodes: cluster.urls });
   for (const [where, db] of Object.entries({ library: cluster.node(0), client: remote }))
@@ -158,7 +158,7 @@ test('the library and its client have many databases', async (t) => {
       });
 });
 
-test('connect() can name its database, which closes the connections', async () => {
+test('connect() can select a database, and closing it closes all connections', async () => {
   await using cluster = await LibraryCluster.start(1);
   await cluster.node(0).databases.create('shop');
   const shop = connect({ nodes: cluster.urls, database: 'shop' });

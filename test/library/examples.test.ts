@@ -20,7 +20,7 @@ const readme = readFileSync('README.md', 'utf8');
 const FOLDERS = ['src/api', 'src/libsql', 'src/library', 'src/client'];
 const PAGES = ['docs/security.md'];
 
-/** Of a user of each node: examples make others, and clients have to log in then. */
+/** A token valid on every node. Clients need it once an example has created users. */
 const TOKEN = 'secret';
 
 const TABLE = `
@@ -29,12 +29,12 @@ const TABLE = `
   INSERT INTO city (name) VALUES ('Oslo')`;
 
 interface Example {
-  /** `src/api/queries.ts:50`. */
+  /** The example's location, such as `src/api/queries.ts:50`. */
   readonly place: string;
   readonly code: string;
 }
 
-/** What examples find: one node, another one, and what the package exports. */
+/** The variables available to examples: two nodes and the package's exports. */
 type Context = typeof quorlite & {
   readonly connect: typeof client.connect;
   readonly db: quorlite.Quorlite;
@@ -42,7 +42,7 @@ type Context = typeof quorlite & {
   readonly toLibsql: typeof toLibsql;
 };
 
-/** Connects to the cluster, wherever an example says that it is. */
+/** Connects to the test cluster, ignoring the addresses in the example. */
 const connect: typeof client.connect = (options) =>
   client.connect({ token: TOKEN, ...options, nodes: cluster.urls });
 
@@ -70,7 +70,7 @@ const examples = [
   ...PAGES.flatMap(programsOf),
 ];
 
-test('there are examples', () => {
+test('examples are found in the sources', () => {
   assert(examples.length > 10, `${examples.length}`);
 });
 
@@ -83,7 +83,7 @@ test('the first program of the README runs', async () => {
   assert.deepEqual(written.mock.calls[0]?.arguments, [[{ id: 1, name: 'Oslo' }]]);
 });
 
-/** Only this process can open a node in it. */
+/** Whether an example needs an embedded node, and so cannot run on a remote client. */
 const isLocal = ({ place }: Example): boolean => place.startsWith('src/library');
 
 for (const [{ place, code }, isRemote] of examples.flatMap((example) => [
@@ -101,13 +101,13 @@ for (const [{ place, code }, isRemote] of examples.flatMap((example) => [
     writeFileSync(file, `export async function run({ ${names} }) {\n{\n${code}\n}\n}\n`);
     const { run } = (await import(file)) as { run: (context: object) => Promise<void> };
     const folder = mkdtempSync(join(cluster.root, 'example-'));
-    // It ends the examples that follow changes.
+    // This signal stops the examples that subscribe to changes.
     const signal = AbortSignal.timeout(500);
     await run({ ...context, onlyLarge: true, folder, signal });
   });
 }
 
-/** Examples find an empty database `shop`, otherwise `main` alone, and no users. */
+/** Resets the cluster for an example: no users, and only `main` and an empty `shop` database. */
 async function prepare({ databases, users }: quorlite.Quorlite): Promise<void> {
   for (const { username } of await users.list()) await users.remove(username);
   for (const { name } of await databases.list()) if (name !== 'main') await databases.drop(name);
@@ -123,7 +123,7 @@ function examplesOf(path: string): Example[] {
   }));
 }
 
-/** The blocks of JavaScript in a page. */
+/** Extracts the JavaScript code blocks from a Markdown file. */
 function programsOf(path: string): Example[] {
   const text = readFileSync(path, 'utf8');
   return [...text.matchAll(/```js\n(.*?)```/gs)].map((match) => ({

@@ -1,4 +1,4 @@
-/** SQL functions of the user's own, on all nodes of a cluster. */
+/** Tests user-defined SQL functions on all nodes of a cluster. */
 
 import assert from 'node:assert/strict';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
@@ -83,7 +83,7 @@ test('a transaction over several calls can use functions', async () => {
   });
 });
 
-test('checks, upkeep and backups work with functions in the schema', async () => {
+test('checks, maintenance and backups work with functions in the schema', async () => {
   const db = cluster.node(0);
   await db.execute`INSERT INTO article VALUES ('Kept')`;
   for (const sql of ['PRAGMA integrity_check', 'PRAGMA quick_check'])
@@ -100,7 +100,7 @@ test('checks, upkeep and backups work with functions in the schema', async () =>
   assert.match(await readFile(dump, 'utf8'), /INSERT INTO "article" VALUES\('Kept'\)/);
 });
 
-test('an endless function holds up neither other reads nor the leader', async () => {
+test('an endless function blocks neither other reads nor the leader', async () => {
   const leader = await cluster.leader();
   const db = cluster.node(leader);
   const abort = new AbortController();
@@ -109,7 +109,7 @@ test('an endless function holds up neither other reads nor the leader', async ()
   assert.deepEqual(await db.query`SELECT slug('A B') AS slug`, [{ slug: 'a-b' }]);
   abort.abort(new Error('enough'));
   await assert.rejects(endless, /enough/);
-  // Longer than an election timeout.
+  // This write runs for longer than an election timeout.
   const write = db.execute`UPDATE article SET title = endless()`;
   await assert.rejects(write, { message: /did not stop in time, and its thread was ended$/ });
   assert.equal(await cluster.leader(), leader);
@@ -122,13 +122,13 @@ test('the names of the functions are in /status', async () => {
   assert.deepEqual(await response.json(), { names });
 });
 
-test('a node without the functions has all data, and says what it misses', async () => {
+test('a node without the functions has all data, and names the missing function', async () => {
   await cluster.node(2).close();
   const db = await cluster.open(2);
   cluster.nodes[2] = db;
   const { count } = (await db.get`SELECT count(title) AS count FROM article`) ?? {};
   assert(Number(count) > 0);
-  // The library has the leader execute what this node cannot prepare.
+  // The library forwards a statement to the leader if this node cannot prepare it.
   assert.deepEqual(await db.get`SELECT slug('A B') AS slug`, { slug: 'a-b' });
   const missing = { 'SELECT slug(1)': 'slug', 'SELECT * FROM longest_title': 'longest' };
   for (const [sql, name] of Object.entries(missing)) {
@@ -138,7 +138,7 @@ test('a node without the functions has all data, and says what it misses', async
   }
 });
 
-test('open() fails when the module is not what it should be', async () => {
+test('open() fails when the functions module has an invalid export', async () => {
   const file = join(folder, 'wrong.mjs');
   await writeFile(file, 'export const port = 4001');
   const opened = open({ directory: join(folder, 'data'), functions: pathToFileURL(file) });

@@ -18,7 +18,7 @@ async function temporary(): Promise<AsyncDisposable & { readonly directory: stri
   };
 }
 
-test('open() gives a database that keeps every type, and is there the next time', async () => {
+test('open() returns a persistent database that preserves every value type', async () => {
   await using folder = await temporary();
   const blob = Uint8Array.of(0, 1, 255);
   const values = [null, 1, 1.5, 'Tromsø', blob, 2 ** 53, -(2n ** 63n)] as const;
@@ -37,7 +37,7 @@ test('open() gives a database that keeps every type, and is there the next time'
   assert.deepEqual(await db.get('SELECT b FROM t', [], { integers: 'bigint' }), { b: 1n });
 });
 
-test('errors of SQLite have their names, and a batch happens whole or not at all', async () => {
+test('SQLite errors keep their names, and a batch is atomic', async () => {
   await using folder = await temporary();
   await using db = await open(folder);
   await db.execute`CREATE TABLE t (a UNIQUE)`;
@@ -56,7 +56,7 @@ test('errors of SQLite have their names, and a batch happens whole or not at all
   assert.equal((await db.query`SELECT * FROM t`).length, 1);
 });
 
-test('a large result, and a read that is given up, go through a thread', async () => {
+test('large and cancelled reads work on a worker thread', async () => {
   await using folder = await temporary();
   await using db = await open(folder);
   const numbers = 'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT ?)';
@@ -68,7 +68,7 @@ test('a large result, and a read that is given up, go through a thread', async (
   await assert.rejects(endless, /enough/);
 });
 
-test('stream() gives rows of any length in order, several streams at a time', async () => {
+test('stream() yields rows of any size in order, with concurrent streams', async () => {
   await using folder = await temporary();
   await using db = await open(folder);
   const count = 60_000;
@@ -87,7 +87,7 @@ test('stream() gives rows of any length in order, several streams at a time', as
   for await (const row of db.stream`SELECT 1 a`) assert.deepEqual(row, { a: 1 });
 });
 
-test('a stream ends with its error, with its reader, and with its signal', async () => {
+test('a stream ends on an error, when its reader stops, and when aborted', async () => {
   await using folder = await temporary();
   await using db = await open(folder);
   const endless = sql`WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)`;
@@ -108,7 +108,7 @@ test('a stream ends with its error, with its reader, and with its signal', async
   await assert.rejects(aborted(), /enough/);
 });
 
-test('three applications are one cluster, and each sees what another wrote', async () => {
+test("three applications form a cluster and see each other's writes", async () => {
   await using cluster = await LibraryCluster.start(3);
   const writer = cluster.node(0);
   await writer.execute`CREATE TABLE t (a)`;
@@ -121,7 +121,7 @@ test('three applications are one cluster, and each sees what another wrote', asy
   }
 });
 
-test('the others go on when the leader is closed', async () => {
+test('the remaining nodes continue when the leader is closed', async () => {
   await using cluster = await LibraryCluster.start(3);
   await cluster.node(0).execute`CREATE TABLE t (a)`;
   const at = await cluster.leader();
@@ -132,7 +132,7 @@ test('the others go on when the leader is closed', async () => {
   assert.deepEqual(rows, [{ a: 1 }]);
 });
 
-test('a database that was alone can be joined by others later', async () => {
+test('other nodes can join a single-node database later', async () => {
   await using folder = await temporary();
   const { directory } = folder;
   const [one = 0, two = 0] = await findFreePorts(2);
@@ -170,7 +170,7 @@ test('open() serves the database over HTTP when asked to', async () => {
   assert.match(await answer.text(), /"values":\[\[1\]\]/);
 });
 
-test('open() says what is missing, in the names of its options', async () => {
+test('open() names the missing options in its errors', async () => {
   await using folder = await temporary();
   const refused = (options: object, message: RegExp): Promise<void> =>
     assert.rejects(open({ ...folder, ...options }), { code: 'configuration', message });
@@ -180,7 +180,7 @@ test('open() says what is missing, in the names of its options', async () => {
   await refused({ heartbeatIntervalMs: 900 }, /at most half of electionTimeoutMs/);
 });
 
-test('open() stops waiting for other nodes when its signal says so', async () => {
+test('open() stops waiting for other nodes when its signal is aborted', async () => {
   await using folder = await temporary();
   const [port = 0, other = 0] = await findFreePorts(2);
   const abort = new AbortController();
@@ -189,12 +189,12 @@ test('open() stops waiting for other nodes when its signal says so', async () =>
   const opening = open({ ...folder, listen: `127.0.0.1:${port}`, peers, signal });
   abort.abort(new Error('enough'));
   await assert.rejects(opening, /enough/);
-  // Everything was given back.
+  // The aborted open() released the directory, so it can be opened again.
   await using db = await open(folder);
   assert.deepEqual(await db.query`SELECT 1 a`, [{ a: 1 }]);
 });
 
-test('backup() writes a plain SQLite database as of one moment, while others write', async () => {
+test('backup() writes a consistent SQLite file during concurrent writes', async () => {
   await using folder = await temporary();
   await using db = await open(folder);
   await db.execute`CREATE TABLE t AS WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n

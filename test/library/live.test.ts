@@ -12,7 +12,7 @@ interface Following {
   readonly end: () => void;
 }
 
-/** Follows a result, and keeps what it was told. */
+/** Subscribes to a live query and collects its updates. */
 function follow(db: Quorlite, sql: string, key?: readonly string[]): Following {
   const ending = new AbortController();
   const seen: LiveChange[] = [];
@@ -28,7 +28,7 @@ function follow(db: Quorlite, sql: string, key?: readonly string[]): Following {
   return { next, ended, end };
 }
 
-test('live() tells how a result changes, in this process and over HTTP', async () => {
+test('live() reports changes to a result, in-process and over HTTP', async () => {
   await using cluster = await LibraryCluster.start(1);
   const db = cluster.node(0);
   await db.databases.configure('main', { changes: true });

@@ -25,7 +25,7 @@ function read(path: string): Promise<string> {
   return readFile(new URL(path, ROOT), 'utf8');
 }
 
-/** Name, kind and description of every metric, as in a row of the table. */
+/** Returns each metric's name and its expected table row in docs/monitoring.md. */
 async function declared(): Promise<readonly (readonly [name: string, row: string])[]> {
   const found = (await get('/metrics')).matchAll(/^# HELP (\S+) (.*)\n# TYPE \S+ (\w+)$/gm);
   return [...found].map(([, name = '', help, kind]) => [
@@ -41,7 +41,7 @@ test('docs/monitoring.md has every metric, and no other', async () => {
   assert.deepEqual(documented, rows);
 });
 
-test('alerts and dashboard use metrics that there are', async () => {
+test('the alerts and the dashboard use only existing metrics', async () => {
   const names = new Set((await declared()).map(([name]) => name));
   for (const path of ['deploy/prometheus/alerts.yaml', 'deploy/grafana/quorlite.json']) {
     const used = (await read(path)).match(/\b(?:quorlite|process|nodejs)_\w+/g) ?? [];
@@ -51,7 +51,7 @@ test('alerts and dashboard use metrics that there are', async () => {
   }
 });
 
-test('/metrics has a series for a database that is used, whatever its requests say', async () => {
+test('/metrics has series per database, and bad requests cannot inflate them', async () => {
   await db.databases.create('shop');
   await db.database('shop').execute`CREATE TABLE article (name TEXT)`;
   const before = (await get('/metrics')).split('\n').length;

@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { findFreePorts } from '../../src/cli/ports.ts';
 import { open, type OpenOptions, type Quorlite } from '../../src/index.ts';
 
-/** Databases of this process that are one cluster, as three applications would open them. */
+/** An in-process cluster whose nodes are started with the library's `open()`. */
 export class LibraryCluster implements AsyncDisposable {
   readonly root: string;
   readonly peers: readonly string[];
-  /** Where they serve HTTP. */
+  /** The HTTP addresses of the nodes. */
   readonly urls: readonly string[];
   readonly nodes: Quorlite[] = [];
 
@@ -19,7 +19,7 @@ export class LibraryCluster implements AsyncDisposable {
     this.urls = addresses.slice(addresses.length / 2);
   }
 
-  /** Resolves when all of `count` nodes can be used. */
+  /** Starts `count` nodes and waits until all are ready. */
   static async start(count: number, options: Partial<OpenOptions> = {}): Promise<LibraryCluster> {
     const root = await mkdtemp(join(tmpdir(), 'quorlite-library-'));
     const ports = await findFreePorts(2 * count);
@@ -32,7 +32,7 @@ export class LibraryCluster implements AsyncDisposable {
     return cluster;
   }
 
-  /** Opens node `at`, new or again. */
+  /** Starts or restarts the node with index `at`. */
   open(at: number, options: Partial<OpenOptions> = {}): Promise<Quorlite> {
     const { peers, root } = this;
     const directory = join(root, `n${at + 1}`);
@@ -48,12 +48,12 @@ export class LibraryCluster implements AsyncDisposable {
     return node;
   }
 
-  /** An empty folder, which is removed with the cluster. */
+  /** Creates an empty directory that is removed with the cluster. */
   folder(): Promise<string> {
     return mkdtemp(join(this.root, 'folder-'));
   }
 
-  /** Where the leader is. */
+  /** Returns the index of the leader. */
   async leader(): Promise<number> {
     const leader = await this.node(0).cluster.leader();
     return Number(leader?.id.slice(1)) - 1;

@@ -10,7 +10,7 @@ import { promisify } from 'node:util';
 
 import { findFreePorts } from '../../src/cli/ports.ts';
 
-test('the program of docs/raft.md runs, and ends by itself', async () => {
+test('the example program in docs/raft.md runs and exits', async () => {
   const built = import.meta.resolve('quorlite/raft');
   const source = built.replace(/dist(\/\w+\/index)\.js$/, 'src$1.ts');
   const ports = await findFreePorts(4);

@@ -33,14 +33,14 @@ after(async () => {
   await rm(root, { recursive: true });
 });
 
-/** The spans of what `work` does, in the order of their ends. */
+/** Runs `work` and returns its spans in the order in which they ended. */
 async function spansOf(work: () => Promise<unknown>): Promise<readonly ReadableSpan[]> {
   exporter.reset();
   await work();
   return exporter.getFinishedSpans();
 }
 
-test('a request of the library has a span without values', async () => {
+test('a library request creates a span that contains no SQL values', async () => {
   const spans = await spansOf(async () => {
     await db.execute`CREATE TABLE city (name TEXT, n2 INT)`;
     await db.execute`INSERT INTO city VALUES (${'secret'}, ${1})`;
@@ -61,7 +61,7 @@ test('a request of the library has a span without values', async () => {
   assert.deepEqual([attributes['db.system.name'], attributes['db.namespace']], ['sqlite', 'main']);
 });
 
-test('a span says how its request failed, also when rows come one by one', async () => {
+test('a span records the error of a failed request, including a streamed one', async () => {
   const spans = await spansOf(async () => {
     await assert.rejects(db.query`SELECT * FROM nothing`);
     for await (const _ of db.stream`SELECT 1`) assert(true);

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { LibraryCluster } from './nodes.ts';
 
-test('a counter that every node increases in transactions counts each of them once', async () => {
+test('concurrent transactions on all nodes each increment a counter once', async () => {
   await using cluster = await LibraryCluster.start(3);
   await cluster.node(0).batch(['CREATE TABLE t (n INTEGER)', 'INSERT INTO t VALUES (0)']);
   const increase = async (at: number): Promise<void> => {
@@ -18,7 +18,7 @@ test('a counter that every node increases in transactions counts each of them on
   assert.deepEqual(rows, [{ n: 80 }]);
 });
 
-test('a transaction is lost with its leader, and happens once when it is tried again', async () => {
+test('a transaction fails when its leader stops, and is applied once on retry', async () => {
   await using cluster = await LibraryCluster.start(3);
   await cluster.node(0).execute`CREATE TABLE t (n INTEGER)`;
   const at = await cluster.leader();
@@ -36,7 +36,7 @@ test('a transaction is lost with its leader, and happens once when it is tried a
   assert.deepEqual(await db.query`SELECT n FROM t`, [{ n: runs }, { n: runs }]);
 });
 
-test('a transaction that only reads sees one state, and others write meanwhile', async () => {
+test('a read-only transaction sees one snapshot during concurrent writes', async () => {
   await using cluster = await LibraryCluster.start(1);
   const db = cluster.node(0);
   await db.execute`CREATE TABLE t AS SELECT 1 n`;
@@ -52,7 +52,7 @@ test('a transaction that only reads sees one state, and others write meanwhile',
   assert.equal((await db.query`SELECT * FROM t`).length, 2);
 });
 
-test('savepoints, and an error that SQLite answers with a rollback', async () => {
+test('savepoints, and an error that makes SQLite roll back the transaction', async () => {
   await using cluster = await LibraryCluster.start(1);
   const db = cluster.node(0);
   await db.execute`CREATE TABLE t (n UNIQUE)`;

@@ -1,11 +1,11 @@
-/** Users of a cluster, changed in the process of a node and over HTTP. */
+/** Tests user management, in-process and over HTTP. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { connect, type Quorlite } from '../../src/client/index.ts';
 import { LibraryCluster } from './nodes.ts';
 
-/** With everything that means something in a URL. */
+/** User names with characters that are special in URLs. */
 const NAMES = ['a/b', '..', 'ö %41', '?&#', '*'];
 
 async function useNames({ users }: Quorlite): Promise<void> {
@@ -30,7 +30,7 @@ async function useNames({ users }: Quorlite): Promise<void> {
   for (const name of NAMES) await users.remove(name);
 }
 
-test('the library and its client change users, whatever their names are', async () => {
+test('the library and the client manage users with special characters in names', async () => {
   await using cluster = await LibraryCluster.start(1);
   const db = cluster.node(0);
   await db.users.add('root', { password: 'secret', perms: ['all'] });

@@ -1,6 +1,6 @@
-/** Files of sqllogictest, https://www.sqlite.org/sqllogictest/doc/trunk/about.wiki. */
+/** A parser for sqllogictest files: https://www.sqlite.org/sqllogictest/doc/trunk/about.wiki. */
 
-/** What a file asks for, in order. */
+/** A statement or query in a sqllogictest file. */
 export type LogicRecord =
   | {
       readonly kind: 'statement';
@@ -10,19 +10,19 @@ export type LogicRecord =
     }
   | LogicQuery;
 
-/** A query and what it must give. */
+/** A query and its expected result. */
 export interface LogicQuery {
   readonly kind: 'query';
   readonly line: number;
   readonly sql: string;
-  /** A letter per column: I, R or T. */
+  /** One letter per column: I (integer), R (real) or T (text). */
   readonly types: string;
   readonly sort: 'nosort' | 'rowsort' | 'valuesort';
-  /** Values one by one, or one line with their number and hash. */
+  /** The expected values, or a single line with their count and hash. */
   readonly expected: readonly string[];
 }
 
-/** The records of a file that are meant for SQLite. */
+/** Parses a file and returns the records that apply to SQLite. */
 export function parseRecords(text: string): LogicRecord[] {
   const lines = text.split(/\r?\n/).map((line) => (line.startsWith('#') ? '' : line));
   const records: LogicRecord[] = [];

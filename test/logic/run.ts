@@ -1,10 +1,10 @@
 /**
- * Runs files of sqllogictest through three nodes: writes at one, linearizable reads at another.
+ * Runs sqllogictest files on three nodes, writing through one and reading from another.
  *
  *     node test/logic/run.ts FOLDER [--files 200]
  *
- * FOLDER has the files, or folders with them; they are not part of this repository. Exits with 1
- * when an answer is not the expected one.
+ * FOLDER is searched recursively. The files are not part of this repository. Exits with 1 if a
+ * result is wrong.
  */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -24,7 +24,7 @@ const { positionals, values } = parseArgs({
   options: { files: { type: 'string' } },
 });
 const [folder] = positionals;
-if (folder === undefined) throw new Error('Name a folder with files of sqllogictest');
+if (folder === undefined) throw new Error('Specify a directory of sqllogictest files');
 
 const counts = { files: 0, statements: 0, queries: 0, wrong: 0 };
 const began = performance.now();
@@ -43,7 +43,7 @@ console.log(
 );
 process.exitCode = counts.wrong === 0 ? 0 : 1;
 
-/** As many files as wanted, spread over all that there are. */
+/** Selects up to `count` test files, evenly spaced among all files under `root`. */
 function chooseFiles(root: string, count: number): string[] {
   const files: string[] = [];
   const visit = (path: string): void => {
@@ -105,7 +105,7 @@ function report(name: string, line: number, text: string): void {
   if (counts.wrong <= 50) console.log(`${name}:${line}: ${text}`);
 }
 
-/** Each file begins with an empty database. */
+/** Drops all objects, because each file expects an empty database. */
 async function clear(database: Database): Promise<void> {
   const [found] = await read(database, [
     "SELECT type, name FROM sqlite_schema WHERE name NOT LIKE 'sqlite_%' ORDER BY type = 'table'",

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 
 import type { LogicQuery } from './records.ts';
 
-/** What a query gave, in the form of `LogicQuery.expected`. */
+/** Converts a query's rows to the format of `LogicQuery.expected`. */
 export function answerOf(query: LogicQuery, rows: readonly (readonly unknown[])[]): string[] {
   const texts = rows.map((row) => row.map((value, at) => textOf(value, query.types[at] ?? 'T')));
   if (query.sort === 'rowsort') {
@@ -20,18 +20,18 @@ function compare(left: string, right: string): number {
   return left < right ? -1 : left > right ? 1 : 0;
 }
 
-/** SQLite's `%.3f` has 16 digits that count, and zeros after them. */
+/** Imitates SQLite's `%.3f`, which prints 16 significant digits followed by zeros. */
 function realOf(value: number): string {
   return Math.abs(value) < 1e16 ? value.toFixed(3) : `${value}.000`;
 }
 
-/** As sqllogictest prints what SQLite's C functions give for the wanted type. */
+/** Converts a value to the column type and formats it as sqllogictest does. */
 function textOf(value: unknown, type: string): string {
   if (value === null) return 'NULL';
   if (type === 'I') return String(Math.trunc(numberOf(value)));
   if (type === 'R') return realOf(numberOf(value));
   const text = typeof value === 'string' ? value : realText(value);
-  // oxlint-disable-next-line no-control-regex -- what cannot be printed
+  // oxlint-disable-next-line no-control-regex -- matches unprintable characters
   return text === '' ? '(empty)' : text.replaceAll(/[^\x20-\x7e]/g, '@');
 }
 
@@ -41,7 +41,7 @@ function numberOf(value: unknown): number {
   return Number.isNaN(number) ? 0 : number;
 }
 
-/** JSON does not tell 1.0 from 1: the engine's own text of a REAL is asked for by no file. */
+/** JSON cannot distinguish 1.0 from 1, but no test file depends on SQLite's text for a REAL. */
 function realText(value: unknown): string {
   return String(value);
 }

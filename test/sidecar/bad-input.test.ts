@@ -15,7 +15,7 @@ import { TABLE } from './sql.ts';
 
 const LOCK_MS = 1000 * Number(process.env['LOCK_SECONDS'] ?? 0);
 
-test('a file that cannot be replicated is refused with what to do', () => {
+test('a file that cannot be replicated is rejected with a helpful message', () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'quorlite-files-'));
   const wal = 'PRAGMA journal_mode = WAL;';
   const newer = `CREATE TABLE __marmot__state AS SELECT 'version' AS key, '2' AS value`;
@@ -39,15 +39,15 @@ test('running sidecars', async (t) => {
   const file = fileOf(cluster.node(0).spec);
   const logs = (pattern: RegExp) => until(String(pattern), () => pattern.exec(cluster.output(0)));
 
-  await t.test('name a table without a primary key', async () => {
+  await t.test('a sidecar reports a table without a primary key', async () => {
     await logs(/The rows of keyless are not replicated: it has no primary key/);
   });
-  await t.test('keep a second one away, under any name of the file', async () => {
+  await t.test('a second sidecar on the file is rejected, even via a symlink', async () => {
     symlinkSync(file, `${file}.link`);
     const { code, stderr } = await runProgram(['sidecar', '--db', `${file}.link`]);
     assert.deepEqual([code, /another sidecar replicates this file/.test(stderr)], [1, true]);
   });
-  await t.test('wait for an application that holds the write lock', async () => {
+  await t.test('a sidecar waits while the application holds the write lock', async () => {
     a.exec('BEGIN IMMEDIATE; INSERT INTO t VALUES (1, 0)');
     const end = performance.now() + LOCK_MS;
     b.exec('INSERT INTO t VALUES (2, 0)');
@@ -59,14 +59,14 @@ test('running sidecars', async (t) => {
     a.exec('COMMIT');
     for (const app of apps) await shows(app, 'SELECT id FROM t', '1,2');
   });
-  await t.test('resume a dropped table by the command that they name', async () => {
+  await t.test('the command suggested in the log resumes a dropped table', async () => {
     a.exec('DROP TABLE t');
     const [, command = ''] = await logs(/dropped in this file.* run quorlite (.*?) with --keep/);
     const { stdout } = await runProgram([...command.split(' '), '--keep', 'cluster']);
     assert.equal(stdout, 'Resumed t\n');
     await shows(a, 'SELECT id FROM t', '1,2');
   });
-  await t.test('let the application write without a majority, and show the lag', async () => {
+  await t.test('the application can write without a majority, and lag is reported', async () => {
     await machines.converged();
     await cluster.kill(1, 2);
     a.exec('INSERT INTO t VALUES (3, 0)');
@@ -76,7 +76,7 @@ test('running sidecars', async (t) => {
     await cluster.restart(1);
     await shows(b, 'SELECT id FROM t', '1,2,3');
   });
-  await t.test('exit when their file is gone', async () => {
+  await t.test('a sidecar exits when its file disappears', async () => {
     renameSync(file, `${file}.old`);
     assert.equal((await cluster.node(0).exited())?.code, 70);
     await logs(/was deleted or replaced. Start the sidecar again/);

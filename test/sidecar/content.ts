@@ -9,7 +9,7 @@ export function rowsOf(database: DatabaseSync, sql: string): unknown[][] {
   return statement.all() as unknown as unknown[][];
 }
 
-/** The application's objects, and the exact values of all tables that have a primary key. */
+/** Returns the application's schema objects, and the rows of all tables with a primary key. */
 export function contentOf(database: DatabaseSync): Record<string, unknown> {
   const objects = `SELECT type, name FROM sqlite_schema
     WHERE name NOT GLOB '__marmot__*' AND name NOT GLOB 'sqlite_*'

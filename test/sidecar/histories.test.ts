@@ -12,11 +12,11 @@ async function runSeeds(): Promise<ReadonlySet<string>> {
   return met;
 }
 
-test('random concurrent histories converge, under all eight kinds of trouble', async () => {
+test('random concurrent histories converge under all eight kinds of fault', async () => {
   assert.equal((await runSeeds()).size, 8);
 });
 
-test('the histories find a sidecar that ignores versions', async (t) => {
+test('the random histories detect a sidecar that ignores versions', async (t) => {
   const { advance } = Table.prototype;
   t.mock.method(Table.prototype, 'advance', function always(this: Table, row: never) {
     advance.call(this, row);
@@ -25,7 +25,7 @@ test('the histories find a sidecar that ignores versions', async (t) => {
   await assert.rejects(runSeeds(), assert.AssertionError);
 });
 
-test('the histories find a sidecar that drops rows which violate a constraint', async (t) => {
+test('the random histories detect a sidecar that drops constraint-violating rows', async (t) => {
   t.mock.method(Merge.prototype, 'finish', () => {});
   await assert.rejects(runSeeds(), assert.AssertionError);
 });

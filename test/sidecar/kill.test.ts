@@ -13,7 +13,7 @@ import { fileOf, Machines, statusWhen } from './machines.ts';
 
 const WRITE_MS = 1000 * Number(process.env['WRITE_SECONDS'] ?? 3);
 
-/** Times are milliseconds of one clock; SQLite's are cut to whole ones. */
+/** A committed write. Times are in ms on a shared clock, which SQLite truncates to integers. */
 interface Committed {
   readonly id: string;
   readonly key: number;

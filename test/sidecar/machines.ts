@@ -8,7 +8,7 @@ import { until } from '../cluster/nodes.ts';
 import { FaultCluster, loopbackSpecs, QUICK_ELECTIONS } from '../fault/cluster.ts';
 import { contentOf, rowsOf } from './content.ts';
 
-/** For conditions that need several processes on a busy machine. */
+/** The timeout for conditions that involve several processes on a busy machine. */
 export const PATIENCE_MS = 120_000;
 
 /** Opens a file as an application does. */
@@ -18,7 +18,7 @@ export function openApp(path: string): DatabaseSync {
   return app;
 }
 
-/** Waits until a query, which may fail at first, gives these values. */
+/** Waits until a query returns `expected`. Query errors are ignored while waiting. */
 export async function shows(app: DatabaseSync, sql: string, expected: string): Promise<void> {
   const look = (): true | null => {
     try {
@@ -30,12 +30,12 @@ export async function shows(app: DatabaseSync, sql: string, expected: string): P
   await until(`${sql} to give ${expected}`, look, PATIENCE_MS);
 }
 
-/** The application's file of a node. */
+/** Returns the path of the application's database file on a node. */
 export function fileOf({ id, directory }: NodeSpec): string {
   return join(dirname(directory), `${id}.db`);
 }
 
-/** Waits until the status of the sidecar at `url` is as `holds` wants it. */
+/** Waits until the status of the sidecar at `url` satisfies `holds`. */
 export function statusWhen(
   url: string,
   holds: (status: SidecarStatus) => boolean,
@@ -47,7 +47,7 @@ export function statusWhen(
   return until(String(holds), look, PATIENCE_MS);
 }
 
-/** Three sidecars as real processes, each with a connection of the application. */
+/** Three sidecar processes, and an application connection to each one's file. */
 export class Machines implements AsyncDisposable {
   readonly cluster: FaultCluster;
   readonly apps: readonly [DatabaseSync, DatabaseSync, DatabaseSync];
@@ -58,7 +58,7 @@ export class Machines implements AsyncDisposable {
     this.apps = [open(0), open(1), open(2)];
   }
 
-  /** The files begin empty, and the first application creates `schema`. */
+  /** Starts sidecars on empty files, then creates `schema` in the first file. */
   static async start(schema: string, args: readonly string[] = QUICK_ELECTIONS): Promise<Machines> {
     const cluster = await FaultCluster.start(async (directory) =>
       (await loopbackSpecs(directory, args)).map((spec) => ({

@@ -21,7 +21,7 @@ test('K1: (M1) a row goes to the same shard from every node', async () => {
   assert.ok(pages.every(({ length }) => length > 15));
 });
 
-test('K2: (M2) changes of all tables are sent, also after one without changes', async () => {
+test('K2: (M2) an unchanged table does not block the changes of later tables', async () => {
   await using world = await World.start();
   const [a, b] = await world.pair(
     ['p', 'q', 'r'].map((name) => `CREATE TABLE ${name} (id PRIMARY KEY);`).join(''),
@@ -39,7 +39,7 @@ test('K3: (M3) a changed primary key leaves no old row', async () => {
   assert.deepEqual(b.rows('SELECT * FROM t'), [[2, 'x']]);
 });
 
-test('K4: (M4) of two rows with one unique value the newer stays, without cascades', async () => {
+test('K4: (M4) the newer row wins a unique conflict, without cascading deletes', async () => {
   await using world = await World.start();
   const [a, b] = await world.pair(
     `${UNIQUE} CREATE TABLE c (id PRIMARY KEY REFERENCES t ON DELETE CASCADE)`,
@@ -70,7 +70,7 @@ test('K5: (M5) a request that timed out and arrives late overwrites nothing', as
   assert.deepEqual(b.rows('SELECT v FROM t'), [['new']]);
 });
 
-test('K6: (M6) an older remote value never shows in the place of a local write', async () => {
+test('K6: (M6) an older remote value never replaces a local write', async () => {
   await using world = await World.start();
   const [a, b] = await world.pair(TABLE);
   world.write(b, "INSERT INTO t VALUES (1, 'older'), (2, 'other')");
@@ -96,7 +96,7 @@ test('K7: (M7) rows and their applied index are stored together or not at all', 
   assert.deepEqual(state(), [[JSON.stringify(a.sidecar.applied), 100]]);
 });
 
-test('K8: (M8) a new column replicates, with values from before the sidecar saw it', async () => {
+test('K8: (M8) a new column replicates, including values written before detection', async () => {
   await using world = await World.start();
   const [a, b] = await world.pair(`${TABLE} INSERT INTO t VALUES (1, 'x')`);
   world.write(a, "ALTER TABLE t ADD w DEFAULT 7; INSERT INTO t VALUES (2, 'y', 8)");
@@ -109,7 +109,7 @@ test('K8: (M8) a new column replicates, with values from before the sidecar saw 
   assert.deepEqual(a.rows('SELECT w FROM t').flat(), [7, 8, 9]);
 });
 
-test('K9: (M9) a transaction of several batches and tables arrives whole', async () => {
+test('K9: (M9) a transaction that spans batches and tables is applied atomically', async () => {
   await using world = await World.start();
   const [a, b] = await world.pair(`${TABLE} CREATE TABLE total (n PRIMARY KEY)`);
   world.write(
@@ -125,7 +125,7 @@ test('K9: (M9) a transaction of several batches and tables arrives whole', async
   assert.deepEqual([...seen], ['0,', '12000,12000']);
 });
 
-test('K10: (M10) a node that was away for a day gets what all shards have pruned', async (t) => {
+test('K10: (M10) a node that was down for a day catches up after shards are pruned', async (t) => {
   await using world = await World.start(3);
   const [a, b] = await world.pair(`${TABLE} INSERT INTO t ${series(40, '0')}`);
   b.crash();
@@ -143,7 +143,7 @@ test('K10: (M10) a node that was away for a day gets what all shards have pruned
   assert.deepEqual(b.rows('SELECT count(*), sum(v) FROM t'), [[20, 1901]]);
 });
 
-test('K11: (M11) a thousand waiting transactions take one request, and have no echo', async (t) => {
+test('K11: (M11) 1,000 pending transactions need one request and are not sent back', async (t) => {
   await using world = await World.start();
   const [a, b] = await world.pair(TABLE);
   const mocks = [a, b].map(({ shards }) => t.mock.method(shards, 'execute').mock);

@@ -11,7 +11,7 @@ import { rowsOf } from './content.ts';
 import { openApp, PATIENCE_MS, shows } from './machines.ts';
 import { series, TABLE } from './sql.ts';
 
-/** From Marmot's README, and a third node that joins. Only ports and /tmp are replaced. */
+/** The commands from Marmot's README, plus a third node. Only ports and /tmp are replaced. */
 const SESSION = [
   '-bootstrap 2@127.0.0.1:8162 -bind 127.0.0.1:8161 -bind-pane localhost:6001 ' +
     '-node-id 1 -db-path /tmp/cache-1.db',
@@ -35,7 +35,7 @@ class Pane {
     return (await fetch(this.url + path, { headers: { Authorization: KEY }, ...post })).json();
   }
 
-  /** Waits until the nodes 1, 2, … lead so many shards each. */
+  /** Waits until each node leads the number of shards given for it in `counts`. */
   async hasLeaders(...counts: readonly number[]): Promise<void> {
     const look = async (): Promise<true | null> => {
       const leaders = Object.values((await this.ask('/info')) as object);

@@ -27,7 +27,7 @@ const ODD = [
   'zeroblob(100000)',
 ];
 
-test('odd values arrive exactly, as values and as keys, by trigger, scan and copy', async () => {
+test('unusual values and keys replicate exactly, by trigger, scan and copy', async () => {
   await using world = await World.start();
   const fill = (table: string): string =>
     `INSERT INTO ${table} VALUES ${ODD.map((one) => `(${one}, ${one})`).join()};`;
@@ -46,7 +46,7 @@ test('odd values arrive exactly, as values and as keys, by trigger, scan and cop
   await world.converge();
 });
 
-test('keys that SQLite takes for equal are one row', async () => {
+test('keys that SQLite considers equal identify the same row', async () => {
   await using world = await World.start(2);
   const [a, b] = await world.pair(
     'CREATE TABLE t (x, y, z, PRIMARY KEY (x COLLATE NOCASE, y COLLATE RTRIM, z))',
@@ -57,7 +57,7 @@ test('keys that SQLite takes for equal are one row', async () => {
   assert.deepEqual(b.rows('SELECT x, y, typeof(z) FROM t'), [['K', 'y  ', 'real']]);
 });
 
-test('a write wins over one that its node has seen, even with a clock that is behind', async () => {
+test("a write overrides one its node has seen, even if the node's clock is behind", async () => {
   await using world = await World.start();
   const [a, b] = await world.pair(TABLE);
   b.skewMs = -3_600_000;
@@ -68,7 +68,7 @@ test('a write wins over one that its node has seen, even with a clock that is be
   assert.deepEqual(a.rows('SELECT v FROM t'), [[2]]);
 });
 
-test('at equal times all nodes choose the same write, and a row beats a deletion', async () => {
+test('all nodes break timestamp ties the same way, and a write beats a deletion', async () => {
   await using world = await World.start();
   const [a, b] = await world.pair(`${TABLE} INSERT INTO t VALUES (1, 0), (2, 0)`);
   a.app.exec("UPDATE t SET v = 'a' WHERE id = 1; DELETE FROM t WHERE id = 2");
@@ -77,7 +77,7 @@ test('at equal times all nodes choose the same write, and a row beats a deletion
   assert.deepEqual(a.rows('SELECT v FROM t WHERE id = 2'), [['b']]);
 });
 
-test('unique values that move between rows of different shards cost no row', async () => {
+test('moving unique values between rows of different shards loses no row', async () => {
   await using world = await World.start(3);
   const [a, b] = await world.pair(`${UNIQUE} INSERT INTO t ${series(30, 'n')}`);
   world.write(a, 'UPDATE t SET v = v - 1');
@@ -104,7 +104,7 @@ test('triggers and cascades take effect once, and keep a local full-text index',
     assert.deepEqual(site.rows("SELECT words.rowid, t FROM words('fox'), audit"), [[1, 1]]);
 });
 
-test('an equal copy sends nothing; of a different one, replaced rows are kept', async () => {
+test('an identical file sends no rows; a differing one saves its conflicting rows', async () => {
   await using world = await World.start();
   const start = `${TABLE} INSERT INTO t ${series(6000, 'n')};`;
   const a = world.add(start);
@@ -158,7 +158,7 @@ test('a transaction beyond the limit arrives in parts, with a warning', async ()
   assert.match(a.warnings.join(), /in parts of 5000 rows/);
 });
 
-test('a row without a key or beyond the size limit is reported, and holds up nothing', async () => {
+test('a keyless or oversized row is reported and does not block replication', async () => {
   await using world = await World.start();
   const [a, b] = await world.pair('CREATE TABLE t (id PRIMARY KEY, v)');
   world.write(a, 'INSERT INTO t VALUES (NULL, 0), (1, zeroblob(16e6)), (2, zeroblob(15e6))');

@@ -46,7 +46,7 @@ const MIGRATIONS: readonly (readonly [string, string, string, string])[] = [
 ];
 
 for (const [name, migration, query, expected] of MIGRATIONS) {
-  test(`${name}: reaches a node that writes, one that migrates too, and a new one`, async () => {
+  test(`${name}: replicates to writing, migrating and new nodes`, async () => {
     await using world = await World.start();
     const c = world.add(START);
     const [a, b] = await world.pair(START);
@@ -60,7 +60,7 @@ for (const [name, migration, query, expected] of MIGRATIONS) {
   });
 }
 
-test('an added or renamed column sends no row again', async () => {
+test('adding or renaming a column does not resend rows', async () => {
   await using world = await World.start();
   const [a, b] = await world.pair(START);
   const sent = (): number => a.status.sent_rows + b.status.sent_rows;
@@ -84,7 +84,7 @@ test('a unique index waits for the deletion of duplicates, and removes no other 
 });
 
 for (const keep of ['cluster', 'local'] as const) {
-  test(`a table that vanishes is stopped, and resumed as the ${keep} one`, async () => {
+  test(`a dropped table stops replicating, and resumes with --keep ${keep}`, async () => {
     await using world = await World.start();
     const [a, b] = await world.pair(START);
     world.write(a, "INSERT INTO t VALUES (3, 'c'); DROP TABLE t");
@@ -97,7 +97,7 @@ for (const keep of ['cluster', 'local'] as const) {
     else assert.deepEqual(a.rows('SELECT count(*) FROM t INDEXED BY i'), [[3]]);
   });
 
-  test(`a table rebuilt with fewer rows stops, and resumes as the ${keep} one`, async () => {
+  test(`a table rebuilt with fewer rows stops, and resumes with --keep ${keep}`, async () => {
     await using world = await World.start();
     const [a, b] = await world.pair(START);
     for (const id of [7, 8]) {
@@ -115,7 +115,7 @@ for (const keep of ['cluster', 'local'] as const) {
     }
   });
 
-  test(`schemas that differ stop only their table, which resumes as the ${keep} one`, async () => {
+  test(`a schema conflict stops only its table, which resumes with --keep ${keep}`, async () => {
     await using world = await World.start();
     const [a, b] = await world.pair(`${START} CREATE TABLE other (id PRIMARY KEY)`);
     world.write(a, "ALTER TABLE t ADD cluster; INSERT INTO t VALUES (3, 'c', 1)");
@@ -131,7 +131,7 @@ for (const keep of ['cluster', 'local'] as const) {
     assert.deepEqual(a.rows(`SELECT count(*), sum(${keep}) FROM t`), [[4, 1]]);
   });
 
-  test(`a changed primary key stops its table, which resumes as the ${keep} one`, async () => {
+  test(`a changed primary key stops its table, which resumes with --keep ${keep}`, async () => {
     await using world = await World.start();
     const [a, b] = await world.pair(START);
     world.write(a, rebuilt('id, v PRIMARY KEY', '*'));
@@ -146,7 +146,7 @@ for (const keep of ['cluster', 'local'] as const) {
   });
 }
 
-test('a migration that cannot be repeated stops its table until it is copied', async () => {
+test('a migration that cannot be replayed stops its table until it is copied', async () => {
   await using world = await World.start();
   const [a, b] = await world.pair(START);
   world.write(a, rebuilt('id INTEGER PRIMARY KEY, v, w NOT NULL', 'id, v, id * 10'));
@@ -172,7 +172,7 @@ test('a table without a primary key stays local until it gets one', async () => 
   assert.deepEqual(b.rows('SELECT count(*) FROM t'), [[2]]);
 });
 
-test('patterns choose tables, and one that is included later catches up', async () => {
+test('patterns select tables, and a table that is included later catches up', async () => {
   await using world = await World.start();
   const schema = ['app_a', 'app_cache', 'other']
     .map((name) => `CREATE TABLE ${name} (id PRIMARY KEY);`)
@@ -191,7 +191,7 @@ test('patterns choose tables, and one that is included later catches up', async 
   assert.equal(String(a.rows('SELECT * FROM app_cache')), '1,2');
 });
 
-test('a table that needs a function of the application is stopped, and others go on', async () => {
+test('a table that needs an application function stops, and other tables continue', async () => {
   await using world = await World.start();
   const [a, b] = await world.pair(`${TABLE} CREATE TABLE other (id PRIMARY KEY)`);
   a.app.function('mine', { deterministic: true }, (value) => value);

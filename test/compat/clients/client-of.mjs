@@ -1,6 +1,6 @@
 import { createClient } from '@libsql/client';
 
-/** A client of libSQL for an address; what is a client already stays as it is. */
+/** Creates a libSQL client if `target` is a URL. Returns an existing client unchanged. */
 export function clientOf(target) {
   return typeof target === 'string' ? createClient({ url: target }) : target;
 }

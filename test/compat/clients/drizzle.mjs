@@ -11,7 +11,7 @@ import { clientOf } from './client-of.mjs';
 
 const tableOf = (name) => sqliteTable(name, { id: integer().primaryKey(), value: text() });
 
-/** drizzle-orm: tables are made by a migration, and transactions have one inside. */
+/** Test adapter for drizzle-orm. It creates tables with a migration and nests transactions. */
 export function open(target) {
   const client = clientOf(target);
   const db = drizzle(client);

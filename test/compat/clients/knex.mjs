@@ -1,7 +1,7 @@
 import client from '@libsql/knex-libsql';
 import knex from 'knex';
 
-/** Knex over libSQL. */
+/** Test adapter for Knex with the libSQL dialect. */
 export function open(url) {
   const db = knex({ client, connection: { filename: url }, useNullAsDefault: true });
   return {

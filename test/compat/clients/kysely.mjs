@@ -3,7 +3,7 @@ import { Kysely } from 'kysely';
 
 import { clientOf } from './client-of.mjs';
 
-/** Kysely over libSQL. */
+/** Test adapter for Kysely with the libSQL dialect. */
 export function open(target) {
   const client = clientOf(target);
   const db = new Kysely({ dialect: new LibsqlDialect({ client }) });

@@ -1,6 +1,6 @@
 import { clientOf } from './client-of.mjs';
 
-/** @libsql/client, over HTTP or WebSocket as the address says. */
+/** Test adapter for `@libsql/client`. The URL scheme selects HTTP or WebSocket. */
 export function open(target) {
   const client = clientOf(target);
   return {

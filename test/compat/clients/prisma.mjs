@@ -2,7 +2,7 @@ import { PrismaLibSql } from '@prisma/adapter-libsql';
 
 const TEXT = { scalarType: 'string', arity: 'scalar' };
 
-/** What Prisma's engine does with its adapter for libSQL. */
+/** Calls Prisma's libSQL adapter the way Prisma's engine does. */
 export function open(url) {
   const connected = new PrismaLibSql({ url }).connect();
   const insertOf = (table, value) => ({

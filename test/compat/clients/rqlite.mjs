@@ -2,7 +2,7 @@ import rqlite from 'rqlite-js';
 
 export const { BackupApiClient, DataApiClient } = rqlite;
 
-/** rqlite-js, whose transactions are one request each. */
+/** Test adapter for rqlite-js, which sends each transaction as a single request. */
 export function open(url) {
   const client = new DataApiClient(url);
   const run = async (...asked) => {

@@ -1,6 +1,6 @@
 import { connect } from '@tursodatabase/serverless';
 
-/** @tursodatabase/serverless. */
+/** Test adapter for `@tursodatabase/serverless`. */
 export function open(url) {
   const client = connect({ url });
   const run = async (sql, ...values) => (await client.prepare(sql)).run(values);

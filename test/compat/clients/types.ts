@@ -1,4 +1,4 @@
-/** Compiles when `toLibsql` gives what libraries take for a client of libSQL. */
+/** This file compiles only if the result of `toLibsql` is accepted as a libSQL client. */
 
 import type { Client, LibsqlError as OriginalError } from '@libsql/client';
 import { LibsqlDialect } from '@libsql/kysely-libsql';
