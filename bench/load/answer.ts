@@ -40,11 +40,11 @@ export class AnswerReader {
 function parseAnswer(bytes: Buffer): Answer | null {
   const headerEnd = bytes.indexOf(BLANK_LINE);
   if (headerEnd < 0) {
-    if (bytes.length > HEADER_BYTES_MAX) throw new Error('The header of an answer does not end');
+    if (bytes.length > HEADER_BYTES_MAX) throw new Error('The header of the response does not end');
     return null;
   }
   const head = bytes.toString('latin1', 0, headerEnd);
-  if (!head.startsWith('HTTP/1.')) throw new Error(`Not an HTTP answer: ${head.slice(0, 100)}`);
+  if (!head.startsWith('HTTP/1.')) throw new Error(`Not an HTTP response: ${head.slice(0, 100)}`);
   const status = Number(head.slice(STATUS.start, STATUS.end));
   const start = headerEnd + BLANK_LINE.length;
   const length = CONTENT_LENGTH.exec(head)?.[1];
@@ -53,7 +53,7 @@ function parseAnswer(bytes: Buffer): Answer | null {
     refuseSurplus(bytes, end);
     return end > bytes.length ? null : { status, body: bytes.subarray(start, end) };
   }
-  if (!CHUNKED.test(head)) throw new Error('An answer has no length and is not in chunks');
+  if (!CHUNKED.test(head)) throw new Error('The response has no length and is not chunked');
   const body = joinChunks(bytes, start);
   return body === null ? null : { status, body };
 }
@@ -64,7 +64,7 @@ function joinChunks(bytes: Buffer, start: number): Buffer | null {
     const lineEnd = bytes.indexOf(LINE_END, at);
     if (lineEnd < 0) return null;
     const size = Number.parseInt(bytes.toString('latin1', at, lineEnd), 16);
-    if (Number.isNaN(size)) throw new Error('A chunk of an answer has no size');
+    if (Number.isNaN(size)) throw new Error('A chunk of the response has no size');
     const dataStart = lineEnd + LINE_END.length;
     const dataEnd = dataStart + size;
     at = dataEnd + LINE_END.length;

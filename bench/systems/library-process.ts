@@ -47,7 +47,7 @@ async function report(question: LibraryQuestion): Promise<void> {
 
 async function answer(question: LibraryQuestion): Promise<LibraryAnswer> {
   if (question.kind === 'open') db = await open(question.options);
-  if (db === null) throw new Error('Asked before the database was opened');
+  if (db === null) throw new Error('The database is not open yet');
   if (question.kind === 'measure') {
     return { kind: 'measured', result: await measure(db, question) };
   }

@@ -36,7 +36,7 @@ function answerTo(question: PlainQuestion): PlainAnswer {
     return { kind: 'opened' };
   }
   const database = databases.get(question.durability);
-  if (database === undefined) throw new Error('Asked before a database was opened');
+  if (database === undefined) throw new Error('The database is not open yet');
   switch (question.kind) {
     case 'measure': {
       const call = prepare(database, question.operation);

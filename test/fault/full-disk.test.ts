@@ -160,7 +160,7 @@ isolatedTest({
     for (const disk of disks) disk.free();
     await load.acknowledges(50);
     await load.judge(cluster.urls);
-    assert.deepEqual(cluster.exits, [], 'no node had to stop');
+    assert.deepEqual(cluster.exits, [], 'no node should have exited');
   },
 });
 
@@ -182,7 +182,7 @@ isolatedTest({
     await until('another leader', async () => ((await cluster.leader()).at === 0 ? null : true));
     await load.acknowledges(50);
     await load.judge(cluster.urls);
-    assert.deepEqual(cluster.exits, [], 'no node had to stop');
+    assert.deepEqual(cluster.exits, [], 'no node should have exited');
   },
 });
 
@@ -204,7 +204,7 @@ isolatedTest({
     assert.equal(await countRows(cluster.url(0)), 0);
     await load.acknowledges(50);
     await load.judge(cluster.urls);
-    assert.deepEqual(cluster.exits, [], 'no node had to stop');
+    assert.deepEqual(cluster.exits, [], 'no node should have exited');
   },
 });
 

@@ -69,7 +69,7 @@ isolatedTest({
     assert.equal(written.code, 'unknown-outcome', JSON.stringify(written));
     network.heal();
     await cluster.ready();
-    assert.equal((await cluster.leader()).at, next.at, 'it follows the one that was elected');
+    assert.equal((await cluster.leader()).at, next.at, 'the old leader must follow the new one');
     // The old leader's write never reached a majority and was overwritten in the log.
     const found = await read(old, 'linearizable', 'SELECT sum(id) FROM t');
     assert.equal(numberIn(found), 4, found.text);
@@ -126,7 +126,7 @@ isolatedTest({
     assert.deepEqual(await cluster.leader(lead.at, bridge), lead);
     network.heal();
     await cluster.ready();
-    assert.deepEqual(await cluster.leader(), lead, 'nor when it is back');
+    assert.deepEqual(await cluster.leader(), lead, 'the node caused an election on its return');
     await load.judge(cluster.urls);
   },
 });

@@ -79,7 +79,7 @@ isolatedTest({
       await cluster.kill(0, 1, 2);
       disk.losePower();
       const kept = existsSync(canary) && statSync(canary).size > 0;
-      assert.ok(!kept, 'what nobody synced is still there, so this test shows nothing');
+      assert.ok(!kept, 'unsynced data survived, so the power loss was not simulated');
       await cluster.restart(0, 1, 2);
       await load.acknowledges(20);
       await load.judge(cluster.urls);
