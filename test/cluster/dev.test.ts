@@ -19,7 +19,7 @@ async function temporary(t: TestContext): Promise<string> {
 }
 
 /** Finds `length` consecutive free ports and returns the first. */
-async function freeRow(length: number): Promise<number> {
+async function freePortRange(length: number): Promise<number> {
   for (;;) {
     const [first = 0] = await findFreePorts(1);
     const free = await Promise.all(Array.from({ length }, (_, at) => isPortFree(first + at)));
@@ -31,7 +31,7 @@ async function startDev(
   directory: string,
   more: readonly string[] = [],
 ): Promise<{ readonly dev: Program; readonly base: number }> {
-  const base = await freeRow(2 * NODES);
+  const base = await freePortRange(2 * NODES);
   const dev = new Program(['dev', '--data', directory, '--http-base', String(base), ...more]);
   return { dev, base };
 }
@@ -80,7 +80,7 @@ test('killing quorlite dev also stops its nodes', async (t) => {
 });
 
 test('dev starts nothing when a port is in use', async (t) => {
-  const base = await freeRow(2 * NODES);
+  const base = await freePortRange(2 * NODES);
   const server = createServer();
   const listening = Promise.withResolvers<void>();
   server.listen({ host: '127.0.0.1', port: base + 3 }, listening.resolve);

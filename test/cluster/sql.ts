@@ -18,11 +18,11 @@ export interface Result {
 }
 
 /** A statement as tests write it: its text, or its text and values. */
-export type Said = string | readonly [string, ...Value[]];
+export type TestStatement = string | readonly [string, ...Value[]];
 
 /** Builds a request whose results are in the format that `parse` expects. */
 export function workOf(
-  statements: readonly Said[],
+  statements: readonly TestStatement[],
   { rows = false, transaction = false }: Partial<Pick<Work, 'rows' | 'transaction'>> = {},
 ): Work {
   return { statements: statements.map(statementOf), transaction, rows, format: FORMAT };
@@ -31,7 +31,7 @@ export function workOf(
 /** Runs statements in one request and returns their results. */
 export async function execute(
   database: Database,
-  statements: readonly Said[],
+  statements: readonly TestStatement[],
   options: { readonly transaction?: boolean; readonly timeoutMs?: number } = {},
 ): Promise<{ readonly results: readonly Result[]; readonly index: number }> {
   const reply = await database.execute({
@@ -45,7 +45,7 @@ export async function execute(
 /** Runs read-only statements on one snapshot and returns their results. */
 export async function read(
   database: Database,
-  statements: readonly Said[],
+  statements: readonly TestStatement[],
   level: ReadLevel = 'linearizable',
 ): Promise<readonly Result[]> {
   const reply = await database.query({
@@ -61,7 +61,7 @@ export async function read(
 /** Runs a query and returns its rows. */
 export async function rows(
   database: Database,
-  statement: Said,
+  statement: TestStatement,
   level: ReadLevel = 'linearizable',
 ): Promise<readonly (readonly unknown[])[]> {
   const [result] = await read(database, [statement], level);
@@ -69,7 +69,7 @@ export async function rows(
   return result?.values ?? [];
 }
 
-function statementOf(statement: Said): Statement {
+function statementOf(statement: TestStatement): Statement {
   if (typeof statement === 'string') return { sql: statement, positional: [], named: [] };
   const [sql, ...positional] = statement;
   return { sql, positional, named: [] };

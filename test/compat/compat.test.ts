@@ -13,7 +13,7 @@ const CLIENTS = ['libsql', 'turso', 'drizzle', 'kysely', 'knex', 'prisma', 'rqli
 const SOCKETS = ['libsql', 'drizzle', 'kysely', 'knex', 'prisma'];
 
 /** After a call that failed, the next one must work within this time. */
-const PATIENCE_MS = 2000;
+const RECOVERY_MS = 2000;
 
 test(
   'clients of libSQL and rqlite work on every node, and survive the loss of the leader',
@@ -41,7 +41,7 @@ test(
           await client.insert(table, 'f');
         }
         const tookMs = performance.now() - failedAt;
-        assert.ok(tookMs < PATIENCE_MS, `it took ${tookMs.toFixed(0)} ms: ${String(tried)}`);
+        assert.ok(tookMs < RECOVERY_MS, `it took ${tookMs.toFixed(0)} ms: ${String(tried)}`);
         await client.transact(table, ['g'], true);
         const values = await client.values(table);
         assert.deepEqual([values.slice(0, 3), values.at(-1)], [['a', 'b', 'c'], 'g']);

@@ -22,7 +22,7 @@ function findFaketime(): string | null {
 }
 
 /** Sets the wall clocks of running nodes. Their monotonic clocks are not affected. */
-class Calendars {
+class WallClocks {
   readonly #directory: string;
   readonly #library: string;
 
@@ -71,14 +71,14 @@ const library = findFaketime();
 const skip = library === null && `${FAKETIME_NAME} is not installed (Debian: libfaketime)`;
 
 test('D9: wall clock jumps of hours do not affect elections or writes', { skip }, async () => {
-  let calendars: Calendars | null = null;
+  let wallClocks: WallClocks | null = null;
   await using cluster = await FaultCluster.start(async (directory) => {
-    calendars = new Calendars(directory, library ?? '');
+    wallClocks = new WallClocks(directory, library ?? '');
     const specs = await loopbackSpecs(directory);
-    return specs.map((spec, at) => ({ ...spec, prefix: calendars?.prefix(at) ?? [] }));
+    return specs.map((spec, at) => ({ ...spec, prefix: wallClocks?.prefix(at) ?? [] }));
   });
-  assert.ok(calendars !== null);
-  const clocks: Calendars = calendars;
+  assert.ok(wallClocks !== null);
+  const clocks: WallClocks = wallClocks;
   const lead = await cluster.leader();
   const url = cluster.url(lead.at);
   await using load = await Load.start(cluster.urls);
@@ -115,5 +115,5 @@ test('D9: wall clock jumps of hours do not affect elections or writes', { skip }
     'SELECT count(*) FROM stamps a JOIN stamps b ON b.id = a.id + 1 WHERE b.at < a.at',
   );
   assert.equal(numberIn(order), 0, 'now ran backward');
-  await load.judge(cluster.urls);
+  await load.verify(cluster.urls);
 });

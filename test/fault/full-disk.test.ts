@@ -159,7 +159,7 @@ isolatedTest({
     assert.equal((await cluster.state(leader))?.diskLow, true);
     for (const disk of disks) disk.free();
     await load.acknowledges(50);
-    await load.judge(cluster.urls);
+    await load.verify(cluster.urls);
     assert.deepEqual(cluster.exits, [], 'no node should have exited');
   },
 });
@@ -181,7 +181,7 @@ isolatedTest({
     for (const disk of disks) disk.fill(8 * MIB);
     await until('another leader', async () => ((await cluster.leader()).at === 0 ? null : true));
     await load.acknowledges(50);
-    await load.judge(cluster.urls);
+    await load.verify(cluster.urls);
     assert.deepEqual(cluster.exits, [], 'no node should have exited');
   },
 });
@@ -203,7 +203,7 @@ isolatedTest({
     assert.match(answer.text, /no space left on device/);
     assert.equal(await countRows(cluster.url(0)), 0);
     await load.acknowledges(50);
-    await load.judge(cluster.urls);
+    await load.verify(cluster.urls);
     assert.deepEqual(cluster.exits, [], 'no node should have exited');
   },
 });

@@ -61,7 +61,7 @@ test('E1: kill -9 of random nodes under load: one leader per term, no lost write
   }
   await load.acknowledges(50);
   await cluster.ready();
-  const audit = await load.judge(cluster.urls);
+  const audit = await load.verify(cluster.urls);
   const terms = await watch.terms();
   assert.ok(terms >= 2, `only ${terms} terms had a leader`);
   assert.ok(audit.acknowledged >= 350);
@@ -76,7 +76,7 @@ test('L13: kill -9 of all nodes under load loses no acknowledged write', async (
     await cluster.restart(0, 1, 2);
   }
   await load.acknowledges(50);
-  await load.judge(cluster.urls);
+  await load.verify(cluster.urls);
 });
 
 test('R10: a killed follower still has the entries that it acknowledged', async () => {

@@ -58,7 +58,7 @@ export class Load implements AsyncDisposable {
   }
 
   /** Stops the writers and asserts that the data matches the responses they received. */
-  async judge(urls: readonly string[]): Promise<Audit> {
+  async verify(urls: readonly string[]): Promise<Audit> {
     await this.stop();
     const { audit, violations } = await checkAtRest(urls[0] ?? '', this.ledger, this.#writers);
     const { lost, duplicated, unexpected } = audit;

@@ -19,11 +19,11 @@ export const NETWORK_NEEDS: string =
 const SUBNET = '10.77.0';
 const CLIENTS = 4001;
 const PEERS = 4002;
-const NOBODY = '02:00:00:00:00:ff';
+const UNUSED_MAC = '02:00:00:00:00:ff';
 const INTERFACE = 'eth0';
 
 /** A one-way link between two nodes, identified by their indexes. */
-export interface Way {
+export interface Link {
   readonly from: number;
   readonly to: number;
 }
@@ -42,7 +42,7 @@ export class Network {
     run('ip', 'address', 'add', `${SUBNET}.254/24`, 'dev', 'b0');
     run('ip', 'link', 'set', 'b0', 'up');
     for (let at = 0; at < count; at++) makeNode(at);
-    for (const way of this.#ways()) this.#reach(way, hardwareOf(way.to));
+    for (const link of this.#links()) this.#reach(link, hardwareOf(link.to));
   }
 
   /** Returns the specs of nodes that run in this network. */
@@ -63,18 +63,18 @@ export class Network {
   }
 
   /** Drops all packets on the given one-way links. */
-  cut(...ways: readonly Way[]): void {
-    for (const way of ways) this.#reach(way, NOBODY);
+  cut(...links: readonly Link[]): void {
+    for (const link of links) this.#reach(link, UNUSED_MAC);
   }
 
   /** Cuts the link between two nodes in both directions. */
-  part(one: number, other: number): void {
+  partition(one: number, other: number): void {
     this.cut({ from: one, to: other }, { from: other, to: one });
   }
 
   /** Restores all links that were cut. */
   heal(): void {
-    for (const way of this.#ways()) this.#reach(way, hardwareOf(way.to));
+    for (const link of this.#links()) this.#reach(link, hardwareOf(link.to));
   }
 
   /** Limits the node's incoming traffic to `megabits` per second. */
@@ -92,12 +92,12 @@ export class Network {
     }
   }
 
-  #reach({ from, to }: Way, hardware: string): void {
+  #reach({ from, to }: Link, hardware: string): void {
     const entry = [addressOf(to), 'lladdr', hardware, 'dev', INTERFACE, 'nud', 'permanent'];
     run('ip', '-n', nameOf(from), 'neighbour', 'replace', ...entry);
   }
 
-  #ways(): readonly Way[] {
+  #links(): readonly Link[] {
     const nodes = Array.from({ length: this.#count }, (_, at) => at);
     return nodes.flatMap((from) => nodes.flatMap((to) => (from === to ? [] : [{ from, to }])));
   }

@@ -14,7 +14,7 @@ const file = import.meta.filename;
 const COUNT = 'SELECT count(*) FROM t';
 
 /** Starts a cluster in its own network, with one row in table `t`, and finds the leader. */
-async function startApart(
+async function startInNetwork(
   count: number,
 ): Promise<{ readonly network: Network; readonly cluster: FaultCluster; readonly lead: Lead }> {
   const network = new Network(count);
@@ -27,7 +27,7 @@ async function startApart(
 }
 
 /** Waits until the node steps down as leader, and returns the elapsed milliseconds. */
-async function deposed(cluster: FaultCluster, at: number): Promise<number> {
+async function waitForStepDown(cluster: FaultCluster, at: number): Promise<number> {
   const since = performance.now();
   await until('the old leader to step down', async () => {
     const state = await cluster.state(at);
@@ -42,20 +42,20 @@ isolatedTest({
   own: 'network',
   needs: NETWORK_NEEDS,
   scenario: async () => {
-    const { network, cluster, lead } = await startApart(3);
+    const { network, cluster, lead } = await startInNetwork(3);
     await using _ = cluster;
     await using load = await Load.start(cluster.urls);
     await load.acknowledges(50);
     const [one = -1, other = -1] = cluster.others(lead.at);
     const old = cluster.url(lead.at);
-    network.part(lead.at, one);
-    network.part(lead.at, other);
+    network.partition(lead.at, one);
+    network.partition(lead.at, other);
     const asked = [
       read(old, 'linearizable', COUNT, 3000),
       read(old, 'strong', COUNT, 3000),
       write(old, ['INSERT INTO t VALUES (2)'], 5000),
     ] as const;
-    const took = await deposed(cluster, lead.at);
+    const took = await waitForStepDown(cluster, lead.at);
     // The leader checks its quorum once per election timeout, and the first check may pass.
     assert.ok(took < 2 * ELECTION_MS + SLACK_MS, `the leader took ${took} ms to step down`);
     const next = await cluster.leader(one, other);
@@ -73,7 +73,7 @@ isolatedTest({
     // The old leader's write never reached a majority and was overwritten in the log.
     const found = await read(old, 'linearizable', 'SELECT sum(id) FROM t');
     assert.equal(numberIn(found), 4, found.text);
-    await load.judge(cluster.urls);
+    await load.verify(cluster.urls);
   },
 });
 
@@ -83,20 +83,20 @@ isolatedTest({
   own: 'network',
   needs: NETWORK_NEEDS,
   scenario: async () => {
-    const { network, cluster, lead } = await startApart(3);
+    const { network, cluster, lead } = await startInNetwork(3);
     await using _ = cluster;
     await using load = await Load.start(cluster.urls);
     await load.acknowledges(50);
     const [one = -1, other = -1] = cluster.others(lead.at);
     network.cut({ from: one, to: lead.at }, { from: other, to: lead.at });
-    const took = await deposed(cluster, lead.at);
+    const took = await waitForStepDown(cluster, lead.at);
     assert.ok(took < 2 * ELECTION_MS + SLACK_MS, `the leader took ${took} ms to step down`);
     const next = await cluster.leader(one, other);
     assert.ok(next.term > lead.term);
     await load.acknowledges(50);
     network.heal();
     await cluster.ready();
-    await load.judge(cluster.urls);
+    await load.verify(cluster.urls);
   },
 });
 
@@ -106,12 +106,12 @@ isolatedTest({
   own: 'network',
   needs: NETWORK_NEEDS,
   scenario: async () => {
-    const { network, cluster, lead } = await startApart(3);
+    const { network, cluster, lead } = await startInNetwork(3);
     await using _ = cluster;
     const [bridge = -1, apart = -1] = cluster.others(lead.at);
     // Without writes, the node's log stays up to date, so it is eligible to win an election.
     await cluster.ready();
-    network.part(lead.at, apart);
+    network.partition(lead.at, apart);
     await until('the node to miss its leader', async () => {
       const state = await cluster.state(apart);
       return state !== null && state.leader === '' ? true : null;
@@ -127,7 +127,7 @@ isolatedTest({
     network.heal();
     await cluster.ready();
     assert.deepEqual(await cluster.leader(), lead, 'the node caused an election on its return');
-    await load.judge(cluster.urls);
+    await load.verify(cluster.urls);
   },
 });
 
@@ -137,11 +137,12 @@ isolatedTest({
   own: 'network',
   needs: NETWORK_NEEDS,
   scenario: async () => {
-    const { network, cluster, lead } = await startApart(5);
+    const { network, cluster, lead } = await startInNetwork(5);
     await using _ = cluster;
     const [bridge = -1, ...rest] = cluster.others(lead.at);
     const apart = [lead.at, ...rest];
-    for (const one of apart) for (const other of apart) if (one < other) network.part(one, other);
+    for (const one of apart)
+      for (const other of apart) if (one < other) network.partition(one, other);
     const next = await until('the bridge to lead', async () => {
       const state = await cluster.state(bridge);
       return state?.role === 'Leader' ? state : null;
@@ -164,12 +165,12 @@ isolatedTest({
   own: 'network',
   needs: `${NETWORK_NEEDS}; iptables -A INPUT -m statistic --mode random --probability 0.1 -j DROP`,
   scenario: async () => {
-    const { network, cluster } = await startApart(3);
+    const { network, cluster } = await startInNetwork(3);
     await using _ = cluster;
     await using load = await Load.start(cluster.urls);
     await load.acknowledges(20);
     network.lose(0.1);
     await load.acknowledges(100);
-    await load.judge(cluster.urls);
+    await load.verify(cluster.urls);
   },
 });

@@ -45,7 +45,7 @@ test('E15: a follower that resumes after a long pause causes no election', async
     await load.acknowledges(50);
     assert.deepEqual(await cluster.leader(), before);
   }
-  await load.judge(cluster.urls);
+  await load.verify(cluster.urls);
 });
 
 test('/status responds while the other nodes are paused', async () => {

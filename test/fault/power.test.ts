@@ -82,7 +82,7 @@ isolatedTest({
       assert.ok(!kept, 'unsynced data survived, so the power loss was not simulated');
       await cluster.restart(0, 1, 2);
       await load.acknowledges(20);
-      await load.judge(cluster.urls);
+      await load.verify(cluster.urls);
     }
   },
 });

@@ -47,7 +47,7 @@ test('S12: an installed snapshot survives a kill right after the installation', 
     /"outcome":"installed","msg":"Received a snapshot"/.test(cluster.output(away)) ? true : null,
   );
   await cluster.ready();
-  await load.judge(cluster.urls);
+  await load.verify(cluster.urls);
   await cluster.kill(away);
   // The database file must be intact, even if the kill interrupted a checkpoint.
   const database = new DatabaseSync(path.join(folder, 'main.db'), { readOnly: true });
@@ -55,7 +55,7 @@ test('S12: an installed snapshot survives a kill right after the installation', 
   assert.deepEqual(check.map(Object.values), [['ok']]);
   database.close();
   await cluster.restart(away);
-  await load.judge(cluster.urls);
+  await load.verify(cluster.urls);
 });
 
 test('S12: a partial snapshot left by a killed node is removed at the next start', async () => {
@@ -64,7 +64,7 @@ test('S12: a partial snapshot left by a killed node is removed at the next start
   const unfinished = ['main.db.tmp', 'main.db-wal.tmp', 'main.state.next'];
   for (const name of unfinished) writeFileSync(path.join(folder, name), 'half a copy');
   await cluster.restart(away);
-  await load.judge(cluster.urls);
+  await load.verify(cluster.urls);
   cluster.exits.length = 0;
   cluster.signal(away, 'SIGTERM');
   await until('the node to stop', () => (cluster.exits.length > 0 ? true : null));

@@ -14,7 +14,7 @@ export interface Answered {
 }
 
 /** How much longer than the server-side timeout the client waits for a response. */
-const PATIENCE_MS = 10_000;
+const GRACE_MS = 10_000;
 
 /** Writes `statements` through the node at `url`. */
 export async function write(
@@ -92,5 +92,5 @@ async function post(
   target: string,
   { statements, timeoutMs }: { readonly statements: readonly string[]; readonly timeoutMs: number },
 ): Promise<Answered> {
-  return send(url + target, JSON.stringify(statements), timeoutMs + PATIENCE_MS);
+  return send(url + target, JSON.stringify(statements), timeoutMs + GRACE_MS);
 }

@@ -15,6 +15,6 @@ test('D10: each write is applied once during repeated leadership transfers', asy
     if (ok) moved++;
     await load.acknowledges(5);
   }
-  await load.judge(cluster.urls);
+  await load.verify(cluster.urls);
   assert.ok(moved > TRANSFERS / 2, `leadership moved ${moved} times`);
 });

@@ -72,7 +72,7 @@ async function runFile(path: string): Promise<void> {
       asked.map(({ sql }) => sql),
     );
     asked.forEach((query, at) => {
-      judge(name, query, results[at] ?? {});
+      checkResult(name, query, results[at] ?? {});
     });
     counts.queries += asked.length;
   };
@@ -93,7 +93,7 @@ async function runFile(path: string): Promise<void> {
   await flush();
 }
 
-function judge(name: string, query: LogicQuery, result: Result): void {
+function checkResult(name: string, query: LogicQuery, result: Result): void {
   const said = result.error === undefined ? answerOf(query, result.values ?? []) : [result.error];
   if (said.join('\n') === query.expected.join('\n')) return;
   const show = (lines: readonly string[]): string => lines.slice(0, 5).join(' | ');

@@ -9,7 +9,7 @@ import { FaultCluster, loopbackSpecs, QUICK_ELECTIONS } from '../fault/cluster.t
 import { contentOf, rowsOf } from './content.ts';
 
 /** The timeout for conditions that involve several processes on a busy machine. */
-export const PATIENCE_MS = 120_000;
+export const TIMEOUT_MS = 120_000;
 
 /** Opens a file as an application does. */
 export function openApp(path: string): DatabaseSync {
@@ -27,7 +27,7 @@ export async function shows(app: DatabaseSync, sql: string, expected: string): P
       return null;
     }
   };
-  await until(`${sql} to give ${expected}`, look, PATIENCE_MS);
+  await until(`${sql} to give ${expected}`, look, TIMEOUT_MS);
 }
 
 /** Returns the path of the application's database file on a node. */
@@ -44,7 +44,7 @@ export function statusWhen(
     const status = (await (await fetch(`${url}/status?key=sidecar`)).json()) as SidecarStatus;
     return holds(status) ? status : null;
   };
-  return until(String(holds), look, PATIENCE_MS);
+  return until(String(holds), look, TIMEOUT_MS);
 }
 
 /** Three sidecar processes, and an application connection to each one's file. */
@@ -86,7 +86,7 @@ export class Machines implements AsyncDisposable {
       const [first, ...others] = this.apps.map(contentOf);
       return others.every((other) => isDeepStrictEqual(other, first)) || null;
     };
-    await until('equal files', look, PATIENCE_MS);
+    await until('equal files', look, TIMEOUT_MS);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

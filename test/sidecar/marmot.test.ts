@@ -8,7 +8,7 @@ import { findFreePorts } from '../../src/cli/ports.ts';
 import { until } from '../cluster/nodes.ts';
 import { Program, runProgram } from '../cluster/program.ts';
 import { rowsOf } from './content.ts';
-import { openApp, PATIENCE_MS, shows } from './machines.ts';
+import { openApp, TIMEOUT_MS, shows } from './machines.ts';
 import { series, TABLE } from './sql.ts';
 
 /** The commands from Marmot's README, plus a third node. Only ports and /tmp are replaced. */
@@ -43,7 +43,7 @@ class Pane {
         counts.every((count, at) => leaders.filter((id) => id === at + 1).length === count) || null
       );
     };
-    await until(`leaders ${counts.join()}`, look, PATIENCE_MS);
+    await until(`leaders ${counts.join()}`, look, TIMEOUT_MS);
   }
 
   restore(dump: Uint8Array): Promise<unknown> {
