@@ -1,7 +1,7 @@
 import type { Clock } from '../base/clock.ts';
 import type { NodeId } from '../base/ids.ts';
 
-/** What happened between two questions that are further apart is not known. */
+/** If two checks are further apart than this, the measured absence restarts at zero. */
 const GAP_MS = 5000;
 
 interface Question {
@@ -10,8 +10,8 @@ interface Question {
 }
 
 /**
- * How long other nodes have been out of reach, at the moments when somebody asked. Time in which
- * nobody did counts for nothing: this node was suspended, or did not lead.
+ * Measures how long other nodes have been unreachable, by sampling on each call of `of`. Long gaps
+ * between calls do not count: this node was suspended or was not the leader.
  */
 export class Absence {
   readonly #clock: Clock;
@@ -23,7 +23,7 @@ export class Absence {
     this.#isConnected = isConnected;
   }
 
-  /** Milliseconds since the first question that found `id` out of reach; 0: it can be reached. */
+  /** Returns the milliseconds since `id` was first found unreachable, or 0 if it is connected. */
   of(id: NodeId): number {
     const askedAt = this.#clock.now();
     const last = this.#last.get(id);

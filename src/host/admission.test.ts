@@ -49,7 +49,7 @@ const hello: Hello = {
   recovering: [],
 };
 
-test('admit() lets a member in, and a new node that has no cluster yet', () => {
+test('admit() accepts a member, and a new node that has no cluster yet', () => {
   assert.equal(admit(view, hello), null);
   assert.equal(admit(view, { ...hello, id: 'n3', cluster: null }), null);
 });
@@ -62,10 +62,7 @@ test('R13: admit() refuses a known id with a re-created data directory and says 
 });
 
 test('admit() refuses another cluster and a removed node', () => {
-  assert.match(
-    admit(view, { ...hello, cluster: 'c2' }) ?? '',
-    /^wrong-cluster: .*addresses that it joins/,
-  );
+  assert.match(admit(view, { ...hello, cluster: 'c2' }) ?? '', /^wrong-cluster: .*join addresses/);
   assert.match(
     admit(view, { ...hello, id: 'n9', incarnation: 'a9' }) ?? '',
     /^not-member: .*n9 was removed/,

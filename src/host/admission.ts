@@ -2,7 +2,7 @@ import type { ClusterId, Incarnation, NodeId } from '../base/ids.ts';
 import type { Hello } from '../peer/transport.ts';
 import type { Config } from '../raft/config.ts';
 
-/** What this node holds a newcomer's hello against. */
+/** The local state against which the handshake of a connecting node is checked. */
 export interface AdmissionView {
   readonly id: NodeId;
   readonly cluster: ClusterId | null;
@@ -12,7 +12,7 @@ export interface AdmissionView {
   readonly removed: ReadonlySet<Incarnation>;
 }
 
-/** What a node is told that was removed. */
+/** Returns the error message for a node that was removed from the cluster. */
 export function removedText(id: NodeId): string {
   return (
     `Node ${id} was removed from the cluster. ` +
@@ -21,16 +21,15 @@ export function removedText(id: NodeId): string {
 }
 
 /**
- * Whether a node may talk to this one: null, or the reason it is refused, which it shows its user.
- *
- * A node whose data directory was re-created under its old id has forgotten votes and entries it
- * promised to keep; letting it take part could lose acknowledged writes (etcd #16220 and others).
+ * Returns null if a peer may connect, or else the reason, which the peer shows to its user. A node
+ * whose data directory was re-created under its old id has lost its votes and entries; admitting it
+ * could lose acknowledged writes (etcd #16220 and others).
  */
 export function admit(view: AdmissionView, peer: Hello): string | null {
   if (peer.cluster !== null && view.cluster !== null && peer.cluster !== view.cluster) {
     return (
-      `wrong-cluster: Cannot take part: node ${peer.id} belongs to cluster ${peer.cluster}, ` +
-      `node ${view.id} to cluster ${view.cluster}. Check the addresses that it joins. If its own ` +
+      `wrong-cluster: Cannot join: node ${peer.id} belongs to cluster ${peer.cluster}, ` +
+      `node ${view.id} to cluster ${view.cluster}. Check its join addresses. If its own ` +
       'cluster is lost, start it with an empty data directory to join this one'
     );
   }
@@ -41,8 +40,8 @@ export function admit(view: AdmissionView, peer: Hello): string | null {
   }
   if (member !== undefined) {
     return (
-      `wrong-incarnation: Cannot take part as ${peer.id}: the cluster knows it with another data ` +
-      `directory, and this one was created anew, so what it promised before is lost. ` +
+      `wrong-incarnation: Cannot join as ${peer.id}: the cluster knows it with another data ` +
+      `directory, and this one is new, so its earlier votes and log entries are lost. ` +
       `Remove it first (DELETE /remove with {"id":"${peer.id}"}), then start it again to join, ` +
       `or bring its old data directory back`
     );

@@ -4,10 +4,10 @@ import type { Answer, Calls } from '../peer/calls.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { Fields } from './join.ts';
 
-/** How long a request may take that does not say so itself. */
+/** Timeout for requests that do not specify one. */
 const TIMEOUT_MS = 10_000;
 
-/** What only the leader of a group can do, and whom to tell. */
+/** A request that only the group's leader can execute, with its response callback. */
 export interface LeaderRequest {
   readonly topic: number;
   readonly fields: Fields;
@@ -15,7 +15,7 @@ export interface LeaderRequest {
   readonly answer: Answer;
 }
 
-/** A request that begins now. */
+/** Creates a request whose timeout starts now. */
 export function requestOf(
   { topic, fields, answer }: Omit<LeaderRequest, 'deadline'>,
   clock: Clock,
@@ -39,7 +39,7 @@ export function atLeader(
   if (isLeader) {
     here();
   } else if (fields['forwarded'] === true) {
-    answer('not-leader: This node does not lead', NO_BYTES);
+    answer('not-leader: This node is not the leader', NO_BYTES);
   } else if (leader === null) {
     answer('no-leader: leader not found', NO_BYTES);
   } else {

@@ -8,18 +8,18 @@ import type { Snapshot } from '../storage/snapshot-file.ts';
 import type { SnapshotReader } from '../storage/snapshots.ts';
 import { decodeAnswer, encodePiece, type SnapshotAnswer } from './snapshot-wire.ts';
 
-/** How long the answer to one piece may take: the follower writes and sometimes syncs. */
+/** Timeout for sending one chunk; it allows for the follower's write and sync. */
 const PIECE_TIMEOUT_MS = 20_000;
 
-/** How soon a lost piece is asked about. */
+/** Delay before retrying after a chunk got no response. */
 const RETRY_MS = 200;
 
-/** Pieces lost in a row before the transfer is given up and asked for anew. */
+/** The transfer is aborted after this many consecutive chunks got no response. */
 const LOST_MAX = 3;
 
-/** What a transfer needs. */
+/** The operations that `CatchUp` needs to send a snapshot. */
 export interface CatchUpPort {
-  /** A copy of the state of at least `minimum`, an older one if that is enough. */
+  /** Provides a snapshot at index `minimum` or later, reusing an existing one if possible. */
   provide(
     minimum: Index,
     done: (outcome: { readonly snapshot: Snapshot } | { readonly error: string }) => void,
@@ -46,14 +46,14 @@ interface Transfer {
   readonly reader: SnapshotReader;
 }
 
-/** What is sent next, and how often in a row it was lost. */
+/** The next chunk to send, and the number of consecutive failed attempts. */
 interface Piece {
   readonly offset: number;
   readonly length: number;
   readonly lost: number;
 }
 
-/** Sends copies of the state to followers that need entries the log no longer has. */
+/** Sends snapshots to followers that need entries which were removed from the log. */
 export class CatchUp {
   readonly #port: CatchUpPort;
   readonly #clock: Clock;
@@ -131,7 +131,7 @@ export class CatchUp {
       this.#end(transfer.to, transfer.reader, error);
       return;
     }
-    // Ask where to go on: the piece may have arrived although its answer did not.
+    // Ask for the follower's offset: the chunk may have arrived and only the response been lost.
     this.#clock.after(RETRY_MS, () => {
       this.#send(transfer, { offset: 0, length: 0, lost: lost + 1 });
     });

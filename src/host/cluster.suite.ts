@@ -22,9 +22,9 @@ import { PLAIN_PARTICIPATION } from './participation.ts';
 import type { Usage } from './usage.ts';
 
 const FOUNDERS = ['a:1', 'b:1', 'c:1'];
-/** How long a group is not used before it sleeps. */
+/** Idle time after which a group sleeps. */
 export const SLEEP_AFTER_MS = 5000;
-/** A group beside that of the cluster. */
+/** A second group, in addition to the cluster group. */
 export const SECOND: GroupId = 2;
 
 /** Nodes over disks and a network in memory, driven by one clock. */
@@ -67,7 +67,7 @@ export class TestCluster {
     }
   }
 
-  /** The node that leads a group, once one does. */
+  /** Waits until a group has a leader, and returns that node. */
   leaderOf(group: GroupId): TestNode {
     const isLeader = (node: TestNode): boolean => node.replicas.get(group)?.isReady === true;
     this.until(() => this.all().some(isLeader));
@@ -84,7 +84,7 @@ export class TestCluster {
     return this.node(id);
   }
 
-  /** Waits until a group has the same state everywhere, and gives it. */
+  /** Waits until a group has the same state on all nodes, and returns that state. */
   settled(group: GroupId): CountingMachine['counts'] {
     const nodes = this.all().filter(({ host }) => host.self.role !== 'witness');
     const machines = nodes.map((node) => node.machine(group));
@@ -95,16 +95,16 @@ export class TestCluster {
   }
 }
 
-/** Where a node finds others, and what else it is told. */
+/** The join settings and other options of a test node. */
 export interface HowToStart {
   readonly join: readonly string[];
   readonly bootstrapExpect: number;
   readonly role?: Role;
-  /** How much of its logs it keeps for others. */
+  /** Bytes of log kept after compaction. */
   readonly trailingBytes?: number;
 }
 
-/** A node that is told nothing. */
+/** The default options of a test node. */
 export const PLAIN_OPTIONS: Omit<NodeHostOptions, 'id' | 'incarnation' | 'clientAddress'> = {
   ...PLAIN_PARTICIPATION,
   cluster: null,
@@ -235,7 +235,7 @@ export class TestNode {
     return this.host.groups.add({ group, founders, staysAwake });
   }
 
-  /** Counts `name` up in a group that this node leads; returns the new count. */
+  /** Increments the counter `name` in a group that this node leads; returns the new count. */
   count(group: GroupId, name: string): string {
     const results: string[] = [];
     this.replica(group).propose({

@@ -7,7 +7,7 @@ import { Absence } from './absence.ts';
 import type { WayIn } from './founding.ts';
 import { isUnchanged } from './member.ts';
 
-/** The connections of this node to the others, and which of them are lost. */
+/** Manages this node's connections to its peers and tracks disconnected members. */
 export class Contacts {
   readonly absence: Absence;
   readonly #self: NodeId;
@@ -16,9 +16,9 @@ export class Contacts {
   /** Members whose connections have ended. */
   readonly #lost = new Map<NodeId, Member>();
   #way: WayIn;
-  /** Who belongs to the cluster, by those who let this node in. */
+  /** The cluster members listed in the join response. */
   #hosts: readonly Member[] = [];
-  /** This node has known a leader, and so where the members are. */
+  /** Whether this node has seen a leader, and so has current member addresses. */
   #hasLeader = false;
 
   constructor(
@@ -35,39 +35,39 @@ export class Contacts {
     });
   }
 
-  /** Where the others are, as this node was told. */
+  /** The current settings for joining or bootstrapping a cluster. */
   get way(): WayIn {
     return this.#way;
   }
 
-  /** It is told something else; `connect` must follow. */
+  /** Replaces the join settings. Call `connect` afterwards. */
   turnTo(way: WayIn): void {
     this.#way = way;
   }
 
-  /** These let this node in: it connects to them until a configuration has it as a member. */
+  /** Sets the members from the join response, used until this node is in the configuration. */
   meet(hosts: readonly Member[]): void {
     this.#hosts = hosts;
   }
 
-  /** A leader is known: gives whether that is new, and `connect` must follow. */
+  /** Records that a leader is known. Returns true the first time; call `connect` then. */
   onLeader(): boolean {
     const isNew = !this.#hasLeader;
     this.#hasLeader = true;
     return isNew;
   }
 
-  /** What this node says of itself is said when a connection opens: all of them open again. */
+  /** Changes this node's handshake and drops all connections, so that peers get the new one. */
   greetAgain(hello: Hello): void {
     this.#transport.setHello(hello);
     for (const { id } of this.#transport.connected())
-      this.#transport.disconnect(id, 'this node says other things of itself');
+      this.#transport.disconnect(id, 'the handshake of this node changed');
   }
 
-  /** Keeps connections to `members`, the first of each id, and to nodes that may know them. */
+  /** Connects to `members` (ignoring repeated ids) and, if needed, to the join addresses. */
   connect(members: readonly Member[]): void {
     const self = this.#self;
-    // What a node says itself is newer.
+    // The address in a peer's handshake is newer than the one in the configuration.
     const heard = new Map(this.#transport.connected().map((one) => [one.incarnation, one]));
     const isMember = members.some(({ id }) => id === self);
     const all = isMember ? members : [...members, ...this.#hosts];
@@ -75,14 +75,14 @@ export class Contacts {
       .filter(({ id }, at) => id !== self && all.findIndex((one) => one.id === id) === at)
       .map((member) => heard.get(member.incarnation) ?? member)
       .map(({ id, peerAddress }) => ({ id, address: peerAddress }));
-    // Without a leader, known addresses may be old; without peers, it may have to join others.
+    // Keep using the join addresses until this node has seen a leader and has peers.
     const isFound = this.#hasLeader && peers.length > 0;
     const places = isFound ? [] : this.#way.join;
     const others = places.filter((place) => peers.every(({ address }) => address !== place));
     this.#transport.connect([...peers, ...others.map((address) => ({ id: null, address }))]);
   }
 
-  /** A member that comes back asks nobody to let it in, and is counted as if it did. */
+  /** Counts a reconnecting member in the join metrics, although it sends no join request. */
   onConnected(hello: Member): void {
     const known = this.#lost.get(hello.id);
     this.#lost.delete(hello.id);

@@ -1,8 +1,8 @@
 import type { Disk, DiskFile, SyncDone } from '../storage/disk.ts';
 
 /**
- * A disk whose syncs take `delayMs` longer: for measuring as if the disk were slower, and nothing
- * else. The delay blocks the thread where the sync does, and does not where it does not.
+ * A disk whose syncs take `delayMs` longer, used only to benchmark slower disks. The delay blocks
+ * the thread for `sync`, but not for `syncSoon`.
  */
 export class DelayedDisk implements Disk {
   readonly #disk: Disk;
@@ -28,7 +28,7 @@ export class DelayedDisk implements Disk {
       },
       syncSoon: (done) => {
         file.syncSoon((error) => {
-          // Off the thread the delay costs no time of this thread either.
+          // This sync is asynchronous, so its delay must not block the thread.
           const waited = Atomics.waitAsync(this.#sleeper, 0, 0, this.#delayMs);
           if (waited.async) {
             void waited.value.then(() => {

@@ -28,7 +28,7 @@ function configOf(voters: string, learners: string): Config {
   return { ...EMPTY_CONFIG, voters: Array.from(voters), learners: Array.from(learners), members };
 }
 
-/** Who votes once nothing is left to change. */
+/** Applies changes until none is left, and returns the voters. */
 function settle(config: Config, { lost = '', current = '', free = '' }): string {
   for (let left = 10; left > 0; left--) {
     const steps = nextSteps(config, {
@@ -44,7 +44,7 @@ function settle(config: Config, { lost = '', current = '', free = '' }): string 
   return assert.fail('it never ends');
 }
 
-test('voters get their votes once they have caught up, others never', () => {
+test('nodes with the voter role are promoted once they catch up; other nodes are not', () => {
   const config = configOf('a', 'bcr');
   assert.equal(settle(config, { current: 'br' }), 'ab');
   assert.equal(settle(config, { current: 'bcr' }), 'abc');
@@ -56,7 +56,7 @@ test('a witness votes like any voter, and a standby takes its place likewise', (
   assert.equal(settle(configOf('abs', 'w'), { current: 'sw' }), 'abw');
 });
 
-test('a standby votes in the place of a lost voter, until that is back', () => {
+test('a standby replaces a lost voter until the voter returns', () => {
   const config = configOf('abc', 'str');
   assert.equal(settle(config, { lost: 'c', current: 'str' }), 'abt', 'c was in the zone of t');
   assert.equal(settle(config, { lost: 'c', current: 's' }), 'abs');
@@ -66,7 +66,7 @@ test('a standby votes in the place of a lost voter, until that is back', () => {
   assert.equal(settle(configOf('abt', 'csr'), { lost: 't', current: 's' }), 'abs');
 });
 
-test('a standby votes beside an even number of voters, until there is one more', () => {
+test('a standby votes while the number of regular voters is even', () => {
   assert.equal(settle(configOf('ab', 's'), { current: 's' }), 'abs');
   assert.equal(settle(configOf('abs', 'c'), { current: 'c' }), 'abc');
   assert.equal(settle(configOf('a', 's'), { current: 's' }), 'a', 'two would survive no more');
@@ -87,7 +87,7 @@ test('a node that leaves keeps its vote until it goes, or a standby takes it', (
   assert.equal(settle(configOf('a', 'l'), { free: 'l' }), 'a');
 });
 
-test('a leader looks only where something can change by itself', () => {
+test('a leader polls only configurations that may need an automatic change', () => {
   const cases = {
     abc: false,
     'abc r': false,

@@ -2,22 +2,20 @@ import type { NodeId } from '../base/ids.ts';
 import type { MemberRole } from '../base/role.ts';
 import type { Config, ConfigStep, Member } from '../raft/config.ts';
 
-/** What the leader of a group knows of its members. */
+/** The leader's view of the members of its group. */
 export interface MemberView {
-  /** It can be reached, and has nearly everything: it would hold up no decision. */
+  /** Whether the member is reachable and caught up, so it would not delay commits. */
   isCurrent(id: NodeId): boolean;
-  /** It has been out of reach so long that a standby shall vote in its place. */
+  /** Whether the member has been unreachable long enough for a standby to replace it. */
   isLost(id: NodeId): boolean;
-  /** It is to leave, and nothing needs it any more. */
+  /** Whether a leaving member can be removed because no database needs it any more. */
   isFree(id: NodeId): boolean;
 }
 
 /**
- * The next change towards the votes that the roles of the members ask for; no steps: there is none.
- *
- * A standby votes in the place of a voter that is lost or leaves, and beside an even number of
- * voters, which could lose no more of them than one fewer. It gives its vote to the next voter that
- * has none and has caught up.
+ * Returns the next configuration change that brings the voters in line with the members' roles, or
+ * an empty list. A standby is promoted to replace a lost or leaving voter, or to make the number of
+ * voters odd. It is demoted when a regular voter has caught up and can take its place.
  */
 export function nextSteps(config: Config, view: MemberView): readonly ConfigStep[] {
   const { members, voters, learners } = config;
@@ -43,7 +41,7 @@ export function nextSteps(config: Config, view: MemberView): readonly ConfigStep
   return voters.length % 2 === 0 ? standby : [];
 }
 
-/** Takes a member out; if it had a vote, a standby gets one. */
+/** Returns the steps that remove a member and, if it was a voter, promote a standby. */
 export function removal(
   config: Config,
   id: NodeId,
@@ -53,7 +51,7 @@ export function removal(
   return [{ kind: 'remove', id }, ...(isVoter ? replacement(config, id, view) : [])];
 }
 
-/** Whether a leader has to look again: nothing tells it who is lost, or has caught up. */
+/** Whether the leader must keep polling for members to promote, demote or remove. */
 export function needsCare({ members, voters, learners }: Config): boolean {
   return members.some(({ id, role }) => {
     if (role === 'standby' || role === 'leaving') return true;
@@ -61,12 +59,12 @@ export function needsCare({ members, voters, learners }: Config): boolean {
   });
 }
 
-/** Whether nodes of this role vote as long as they are there. */
+/** Whether nodes with this role normally vote. */
 export function hasVote(role: MemberRole): boolean {
   return role === 'voter' || role === 'witness';
 }
 
-/** A vote for the standby whose zone has the fewest without `id`; nothing when there is none. */
+/** Promotes the caught-up standby, if any, whose zone has the fewest voters other than `id`. */
 function replacement(
   { members, voters, learners }: Config,
   id: NodeId | null,

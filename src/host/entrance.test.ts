@@ -54,11 +54,11 @@ function founder(id: string): Hello {
   return hello(id, null, ABC);
 }
 
-test('Entrance makes a cluster of one when nobody is to be joined or expected', () => {
+test('Entrance creates a single-node cluster when no other nodes are configured', () => {
   assert.deepEqual(setup('a', { join: [], expect: 0 }).events, ['bootstrap a']);
 });
 
-test('Entrance bootstraps on the lowest id only, once all that were expected are there', () => {
+test('Entrance bootstraps only on the lowest id, once all founders are connected', () => {
   const low = setup('a', { join: ['b:1', 'c:1'], expect: 3 });
   const high = setup('b', { join: ['a:1', 'c:1'], expect: 3 });
   low.peers.push(founder('c'));
@@ -82,7 +82,7 @@ test('Entrance never bootstraps when it sees a cluster that exists already', () 
   assert.deepEqual(late.events, ['adopt c1 a,b']);
 });
 
-test('Entrance asks again after an error that passes, and stops at one that does not', () => {
+test('Entrance retries after a temporary error and stops after a permanent one', () => {
   const { clock, peers, events, asked } = setup('z', { join: ['b:1'], expect: 0 });
   peers.push(hello('b', 'c1'));
   clock.advance(200);
@@ -95,7 +95,7 @@ test('Entrance asks again after an error that passes, and stops at one that does
   assert.equal(asked.length, 2);
 });
 
-test('Entrance founds with nobody who founds with others, or joins', () => {
+test('Entrance does not count peers whose founder list is different or empty', () => {
   const { clock, peers, events } = setup('b', { join: ['a:1', 'b:1', 'c:1'], expect: 3 });
   peers.push(founder('c'), hello('a'), hello('d', null, 'b:1,c:1,d:1'));
   clock.advance(1000);
@@ -108,7 +108,7 @@ test('Entrance founds with nobody who founds with others, or joins', () => {
   assert.deepEqual(events, ['bootstrap b,c,x'], 'ids are names, addresses are what is listed');
 });
 
-test('Entrance waits while a founder is there twice: one of them was replaced', () => {
+test('Entrance waits while a replaced founder is still connected', () => {
   const { clock, peers, events } = setup('a', { join: ['a:1', 'b:1', 'c:1'], expect: 3 });
   peers.push(founder('b'), { ...founder('c'), peerAddress: 'b:1' });
   clock.advance(1000);

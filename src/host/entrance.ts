@@ -7,18 +7,18 @@ import type { WayIn } from './founding.ts';
 import { decodeJoinAnswer, encodeJoin } from './join.ts';
 import { memberOf } from './member.ts';
 
-/** How often a node without a cluster looks around. */
+/** Interval between attempts to join or bootstrap a cluster. */
 const LOOK_MS = 100;
 
-/** How long one question to be let in may take: the cluster commits an entry meanwhile. */
+/** Timeout of one join request; it allows for the cluster to commit an entry. */
 const JOIN_TIMEOUT_MS = 5000;
 
-/** How often people are told that nothing has happened yet. */
+/** Interval between log warnings that the node is still waiting for a cluster. */
 const REMIND_MS = 10_000;
 
-/** What an entrance needs. */
+/** The node operations needed to join or bootstrap a cluster. */
 export interface EntrancePort {
-  /** Nodes that can be talked to now. */
+  /** Returns the currently connected peers. */
   connected(): readonly Hello[];
   askToJoin(
     to: NodeId,
@@ -26,20 +26,20 @@ export interface EntrancePort {
     timeoutMs: number,
     done: (answer: { readonly body: Uint8Array } | { readonly error: string }) => void,
   ): void;
-  /** This node is the one that makes the cluster, of these members. */
+  /** Creates a new cluster with these members. */
   bootstrap(members: readonly Member[]): void;
-  /** This node is a member of that cluster. */
+  /** Called when `cluster` has accepted this node as a member. */
   adopt(cluster: ClusterId, members: readonly Member[]): void;
-  /** It never will be, as things are. */
+  /** Called when joining has failed permanently. */
   refused(reason: string): void;
 }
 
-/** Who wants in. */
+/** The joining node's identity, settings and dependencies. */
 export interface EntranceOptions {
   readonly self: Member;
-  /** In whose name it asks, as `user:password`; null: nobody's. */
+  /** Credentials for the join request, as `user:password`; null for none. */
   readonly joinAs: string | null;
-  /** How long it looks; null: as long as it takes. */
+  /** How long to keep trying to join; null for no limit. */
   readonly timeoutMs: number | null;
   readonly way: WayIn;
   readonly clock: Clock;
@@ -48,12 +48,10 @@ export interface EntranceOptions {
 }
 
 /**
- * How a node with an empty data directory gets into a cluster.
- *
- * Founders wait until they see each other, every one of the same list; the one with the lowest id
- * then makes the cluster, durably, with all of them as voters, and only it does. Who says that it
- * founds with others, or nothing, does not count. Everyone else, and every later node, asks whoever
- * it is connected to until it is let in.
+ * Brings a node with an empty data directory into a cluster. The founders (initial members) wait
+ * until all nodes with the same founder list are connected. The one with the lowest id then creates
+ * the cluster, durably, with all founders as voters. Every other node sends join requests to its
+ * peers until it is accepted.
  */
 export class Entrance {
   readonly #options: EntranceOptions;
@@ -78,7 +76,7 @@ export class Entrance {
     this.#look();
   }
 
-  /** There is another way in from now on. */
+  /** Replaces the join settings. */
   turnTo(way: WayIn): void {
     this.#way = way;
   }
@@ -100,9 +98,7 @@ export class Entrance {
     if (clock.now() >= this.#endsAt) {
       this.stop();
       const reason = this.#lastError === '' ? 'no node answers' : this.#lastError;
-      port.refused(
-        `not-ready: Found no cluster to take part in, in the time that was given: ${reason}`,
-      );
+      port.refused(`not-ready: Timed out while looking for a cluster to join: ${reason}`);
       return;
     }
     this.#ask();
@@ -123,7 +119,7 @@ export class Entrance {
     if (peers.some(({ cluster }) => cluster !== null)) return null;
     const others = peers.filter((peer) => peer.founders === founders).map(memberOf);
     const members = [self, ...others].sort((a, b) => (a.id < b.id ? -1 : 1));
-    // One too many is one that was replaced and whose connection still stands: it will end.
+    // An extra member is the stale connection of a replaced node. Wait until it closes.
     const addresses = new Set(members.map(({ peerAddress }) => peerAddress));
     if (members.length !== expect || addresses.size !== expect) return null;
     return members[0]?.id === self.id ? members : null;
@@ -144,7 +140,7 @@ export class Entrance {
         return;
       }
       this.#lastError = answer.error;
-      // Somebody has to add the user, or the permission.
+      // Retry slowly: an operator must first add the user or the permission.
       if (answer.error.startsWith('unauthorized:')) this.#askAt = clock.now() + REMIND_MS;
       if (/^(wrong-incarnation|wrong-cluster|wrong-version|not-member):/.test(answer.error)) {
         this.stop();

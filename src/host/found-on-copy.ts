@@ -5,20 +5,19 @@ import type { SnapshotMark, Write } from '../raft/effects.ts';
 import type { Index } from '../raft/entry.ts';
 import type { LocalSnapshot, SnapshotStore } from '../storage/snapshots.ts';
 
-/** Writes a state to the new file `path`, and tells the index that it stands for. */
+/** Writes a database copy to the new file `path` and returns its log index. */
 export type WriteCopy = (path: string) => Promise<Index>;
 
-/** What the first database of a new cluster begins with. */
+/** The initial content of the first database of a new cluster. */
 export interface InitialData {
   readonly write: WriteCopy;
-  /** When it cannot be written, the database begins empty; false: there is no cluster then. */
+  /** If `write` fails: true starts with an empty database, false aborts the bootstrap. */
   readonly isOptional: boolean;
 }
 
 /**
- * The first write of a group that begins with a state instead of nothing; the state is durable when
- * it resolves. Only this node founds it so: the others get the state from it like any member that
- * lacks entries.
+ * Stores a snapshot durably and returns the first journal write of a group that starts from it.
+ * Only one node does this; the other members receive the snapshot through normal replication.
  */
 export async function foundingWriteOnCopy(
   group: GroupId,

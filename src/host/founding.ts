@@ -7,8 +7,8 @@ import type { Write } from '../raft/effects.ts';
 import type { RestoredGroup } from './node-ports.ts';
 
 /**
- * The first write of a new group: entry 1 in term 1 names its members. Whoever else founds it
- * writes the same, or starts empty and gets it by replication, so there is one first entry.
+ * Returns the first journal write of a new group: entry 1 in term 1, which lists the members. Every
+ * other member writes an identical entry or receives this one through replication.
  */
 export function foundingWrite(members: readonly Member[]): Write {
   const config = { ...EMPTY_CONFIG, voters: members.map(({ id }) => id), members };
@@ -23,9 +23,9 @@ export function foundingWrite(members: readonly Member[]): Write {
 }
 
 /**
- * The first write of a cluster that has one founder, with `members` from the beginning: what every
- * founder would found, such as the first database, is left to that one. Both entries count as
- * committed: the others know no configuration before they have them, so none of them can lead.
+ * Returns the first journal write of a cluster in which only `founder` creates the first database.
+ * Entry 1 lists the founder and entry 2 all `members`. Both count as committed: the other nodes
+ * have no configuration until they receive them, so none can become leader.
  */
 export function foundingWriteOfOne(founder: Member, members: readonly Member[]): Write {
   const write = foundingWrite([founder]);
@@ -33,35 +33,35 @@ export function foundingWriteOfOne(founder: Member, members: readonly Member[]):
   return { ...write, entries: [...write.entries, ...others], commit: 2 };
 }
 
-/** A group whose first entry was just written. */
+/** Returns the log of a new group that contains only its first write. */
 export function foundedGroup(write: Write): RestoredGroup {
   const { installed: mark, entries, commit } = write;
   const hardState = must(write.hardState, () => 'The founding write has no term');
   return { hardState, mark, entries, commit, recovering: null };
 }
 
-/** Who founds a group of a cluster: those that vote, without those that are to leave. */
+/** Returns the initial members for a new group: the voters, if possible without leaving ones. */
 export function foundersIn({ members, voters }: Config): readonly Member[] {
   const all = members.filter(({ id }) => voters.includes(id));
   const staying = all.filter(({ role }) => role !== 'leaving');
   return staying.length > 0 ? staying : all;
 }
 
-/** How a node that belongs to no cluster gets into one. */
+/** Settings that tell a new node how to join or bootstrap a cluster. */
 export interface WayIn {
-  /** Nodes to ask, or to found a cluster with. */
+  /** Addresses of the nodes to join, or to bootstrap a cluster with. */
   readonly join: readonly Address[];
-  /** From `foundersOf`; empty: it joins, or is alone. */
+  /** The result of `foundersOf`; empty if the node only joins or runs alone. */
   readonly founders: string;
-  /** It makes a cluster of its own. */
+  /** Whether the node creates a single-node cluster. */
   readonly isAlone: boolean;
 }
 
-/** That of a node that has to wait until it is told one. */
+/** Empty join settings: the node waits until it is given addresses. */
 export const NO_WAY: WayIn = { join: [], founders: '', isAlone: false };
 
 /**
- * That of a node that is told where the others are.
+ * Builds the join settings from the node's options.
  *
  * @throws {QuorliteError} as `foundersOf`
  */
@@ -72,14 +72,13 @@ export function wayIn(options: Parameters<typeof foundersOf>[0]): WayIn {
 }
 
 /**
- * Who founds a cluster, as one text that is equal on all of them: the addresses given with `--join`
- * and the node's own. Empty when it founds nothing. Each founder waits for all the others, and each
- * is on one list only: two clusters cannot come of one list, whatever finds together first.
- *
- * @throws {QuorliteError} `configuration` when the founders are not as many as are expected
+ * Returns the sorted, comma-separated addresses of a new cluster's initial members: those from
+ * `--join` and the node's own. Returns '' if `expect` is 0. Each founder waits for all others with
+ * the same list, so one list can never produce two clusters.
+ * @throws {QuorliteError} `configuration` if the number of addresses differs from `expect`
  */
 export function foundersOf(options: {
-  /** The address that others are told. */
+  /** This node's advertised address. */
   readonly self: Address;
   readonly join: readonly Address[];
   readonly expect: number;
@@ -90,9 +89,9 @@ export function foundersOf(options: {
   if (addresses.length === expect) return addresses.join(',');
   throw new QuorliteError(
     'configuration',
-    `Cannot wait for ${expect} founders: --join and the own address of this node name ` +
+    `Cannot wait for ${expect} founders: --join and this node's address list ` +
       `${addresses.length} (${addresses.join(', ')}). Give every founder the same --join, all of ` +
-      'them by the address they tell others (--peer-advertise), and their number as ' +
+      'them by their advertised address (--peer-advertise), and their number as ' +
       '--bootstrap-expect',
   );
 }

@@ -19,7 +19,7 @@ test('a second group has its own leader, entries and state on the same nodes', (
   assert.deepEqual(cluster.settled(SECOND), { x: 2 });
 });
 
-test('a node that starts again finds every group, and says which may lack entries', () => {
+test('a restarted node recovers every group and reports which may have lost entries', () => {
   const cluster = new TestCluster();
   const leader = cluster.openSecond('a');
   leader.count(SECOND, 'x');
@@ -28,7 +28,7 @@ test('a node that starts again finds every group, and says which may lack entrie
   before.storage.journal.damaged(SECOND, 'a test', () => {});
   before.stop();
   const { members } = leader.replica(SECOND).raft.config;
-  // All that is known of it is what it says when it connects.
+  // Drop its packets, so that the other nodes see only its handshake.
   cluster.network.drop = (from) => from === 'c';
   const after = cluster.start('c', { join: [], bootstrapExpect: 0 }, before.disk);
   after.open(SECOND, members);
@@ -64,7 +64,7 @@ test('a damaged database is replaced by a copy from the leader of its group', ()
   assert.deepEqual(cluster.settled(SECOND), { x: 2 });
 });
 
-test('a node that joins is let in, and takes the state over', () => {
+test('a joining node is accepted and receives the state', () => {
   const cluster = new TestCluster();
   const leader = cluster.leaderOf(CLUSTER_GROUP);
   const { raft } = leader.replica(CLUSTER_GROUP);
@@ -96,7 +96,7 @@ test('handOver() finds another leader for every group', () => {
   assert.equal(calls, 2, 'there is nothing to hand over');
 });
 
-test('a standby votes in the place of a lost voter in every group, until that is back', () => {
+test('a standby replaces a lost voter in every group until the voter returns', () => {
   const cluster = new TestCluster();
   const leader = cluster.openSecond('a');
   const standby = cluster.start('s', { join: ['a:1'], bootstrapExpect: 0, role: 'standby' });

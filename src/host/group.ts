@@ -12,19 +12,19 @@ import { isWitness, type NodePorts } from './node-ports.ts';
 import { SnapshotTraffic } from './snapshot-traffic.ts';
 import { Transfers } from './transfers.ts';
 
-/** What a group tells the node it is on. */
+/** Events that a group reports to its node. */
 export interface GroupEvents {
-  /** The node cannot go on. */
+  /** Called on an error that must stop the node. */
   fatal(error: Error): void;
   onConfig(config: Config): void;
   onLeadership(leadership: Leadership): void;
-  /** Acknowledged entries of the group may be missing here, or no longer are. */
+  /** Called when the local log may have lost acknowledged entries, and when it is repaired. */
   onRecovering(recovering: boolean): void;
 }
 
 /**
- * One replicated sequence of entries on this node, with the database it feeds: its replica, who
- * takes part in it, and copies of its state on their way. Address and liveness belong to the node.
+ * One replicated log and its database on this node. Combines the replica, membership changes and
+ * snapshot transfers. Addresses and liveness are tracked per node, not per group.
  */
 export class Group {
   readonly id: GroupId;
@@ -33,7 +33,7 @@ export class Group {
   readonly transfers: Transfers;
   readonly #snapshots: SnapshotTraffic;
 
-  /** Starts it: from now on the replica takes turns of `host`. */
+  /** Creates the replica and registers it with `host`, which starts running it. */
   constructor(
     parts: Omit<ReplicaParts, 'events'> & {
       readonly absence: Absence;
@@ -102,7 +102,7 @@ export class Group {
     if (made.unfinished !== null) this.#snapshots.finish(made.unfinished);
   }
 
-  /** Takes no part any more; the machine is closed by its owner. */
+  /** Stops membership changes and snapshot transfers. Does not close the state machine. */
   close(): void {
     this.membership.close();
     this.#snapshots.close();
@@ -111,7 +111,7 @@ export class Group {
   #onRecovering({ journal, logger }: NodePorts, events: GroupEvents, recovering: boolean): void {
     const group = this.id;
     if (recovering) {
-      logger.warn?.('Acknowledged entries may be missing here: the leader repairs', { group });
+      logger.warn?.('Acknowledged entries may be lost; waiting for the leader', { group });
       journal.damaged(group, 'the group committed entries this node does not have', () => {});
     } else {
       logger.info?.('The log of this node is complete again', { group });

@@ -5,7 +5,7 @@ import type { GroupId, NodeId } from '../base/ids.ts';
 import { SECOND, SLEEP_AFTER_MS, TestCluster, type TestNode } from './cluster.suite.ts';
 import { CLUSTER_GROUP } from './node-ports.ts';
 
-/** Three nodes with a second group that may sleep, in which something was counted. */
+/** Three nodes with a second group that may sleep and already has data. */
 function withSecond(): TestCluster {
   const cluster = new TestCluster();
   const { members } = cluster.leaderOf(CLUSTER_GROUP).replica(CLUSTER_GROUP).raft.config;
@@ -26,7 +26,7 @@ function areAsleep(cluster: TestCluster): boolean {
   return sleepers(cluster).length === cluster.all().length;
 }
 
-test('a group is in no memory before somebody needs it', () => {
+test('a group is not loaded on any node until it is needed', () => {
   const cluster = new TestCluster();
   const { members } = cluster.leaderOf(CLUSTER_GROUP).replica(CLUSTER_GROUP).raft.config;
   for (const node of cluster.all()) node.open(SECOND, members, false);
@@ -47,7 +47,7 @@ test('a node that did not found a group waits for its first entry', () => {
   assert.deepEqual(joining.replica(SECOND).raft.config.voters, []);
 });
 
-test('the members of a group that nobody uses sleep together, and wake with all they had', () => {
+test('an idle group sleeps on all members together, and wakes with its data intact', () => {
   const cluster = withSecond();
   cluster.until(() => areAsleep(cluster));
   cluster.clock.advance(60_000);
@@ -78,7 +78,7 @@ test('a group is awake as long as clients of one node use it', () => {
   cluster.until(() => areAsleep(cluster));
 });
 
-test('a group does not sleep while a member is away, who would miss what wakes it', () => {
+test('a group does not sleep while a member is unreachable', () => {
   const cluster = withSecond();
   cluster.clock.advance(1000);
   cluster.network.partition(['a', 'b'], ['c']);
@@ -90,7 +90,7 @@ test('a group does not sleep while a member is away, who would miss what wakes i
   assert.deepEqual(cluster.node('c').machine(SECOND).counts, { x: 2 });
 });
 
-test('a member that starts again has a group that sleeps, and all of its entries', () => {
+test('a restarted member keeps a sleeping group and all its entries', () => {
   const cluster = withSecond();
   cluster.until(() => areAsleep(cluster));
   const { members } = cluster.leaderOf(CLUSTER_GROUP).replica(CLUSTER_GROUP).raft.config;
@@ -106,7 +106,7 @@ test('a member that starts again has a group that sleeps, and all of its entries
   assert.deepEqual(cluster.settled(SECOND), { x: 2 });
 });
 
-test('a group sleeps beside a replica, which wakes the voters when it needs the group', () => {
+test('a group with a non-voting replica sleeps, and the replica can wake the voters', () => {
   const cluster = withSecond();
   const replica = cluster.start('r', { join: ['a:1'], bootstrapExpect: 0, role: 'replica' });
   cluster.until(() => replica.replicas.has(CLUSTER_GROUP));
@@ -145,7 +145,7 @@ test('a group moves to a node that has just joined, although the only old one is
   const alone = cluster.start('x', { join: [], bootstrapExpect: 0 });
   cluster.until(() => alone.replicas.get(CLUSTER_GROUP)?.isReady === true);
   const { members } = alone.replica(CLUSTER_GROUP).raft.config;
-  // More than get new members at the same time.
+  // More groups than are updated in one batch.
   const groups = Array.from({ length: 40 }, (_, at) => SECOND + at);
   for (const group of groups) alone.open(group, members, false);
   for (const group of groups) alone.host.groups.wake(group);

@@ -28,77 +28,77 @@ import { endOf, logOf, restingPlace, SleepAgreement, type Sleeping } from './sle
 import { Usage } from './usage.ts';
 import { WitnessMachine } from './witness-machine.ts';
 
-/** What the groups need of their node. */
+/** The node services that `Groups` uses. */
 export interface GroupsPort {
   readonly clock: Clock;
   readonly calls: Calls;
-  /** The data directory of this node. */
+  /** The unique id of this node's data directory. */
   readonly incarnation: Incarnation;
-  /** The group of the cluster: its calls reach a node whatever sleeps. */
+  /** The cluster group. It never sleeps, so it carries the calls about sleeping groups. */
   readonly channel: GroupId;
-  /** It keeps no data. */
+  /** Whether this node is a witness, which stores logs but no databases. */
   readonly isWitness: boolean;
-  /** How long a group is not used before it sleeps. */
+  /** Idle time after which a group sleeps (is unloaded from memory). */
   readonly sleepAfterMs: number;
   /** The log of a group as the journal had it at the start; null when there was none. */
   restored(group: GroupId): RestoredGroup | null;
   /** Writes the first entry of a group. */
   found(group: GroupId, write: Write): void;
   openMachine(group: GroupId, done: (error: Error | null, machine: Machine | null) => void): void;
-  /** `done` once its files can be opened again. */
+  /** Closes a state machine; calls `done` once its files can be reopened. */
   closeMachine(machine: Machine, done: () => void): void;
-  /** Makes a group that takes part from now on. */
+  /** Creates and starts a group. */
   open(group: GroupId, machine: Machine, log: RestoredGroup | null): Group;
   /** Removes a group that is not in memory from the disk. */
   remove(group: GroupId): void;
-  /** Ends that; its machine is closed next. */
+  /** Stops a group. Its state machine is closed afterwards. */
   close(group: Group): void;
   /** Gives a packet to a group that is awake. */
   deliver(from: NodeId, packet: Packet): void;
-  /** Clients can use the group from now on, or not any more. */
+  /** Called when a group becomes available to clients; `onAsleep` is the reverse. */
   onAwake(group: Group): void;
   onAsleep(group: GroupId): void;
   fatal(error: Error): void;
 }
 
-/** How often a leader looks for groups that nobody uses. */
+/** Interval between checks for idle groups. */
 const LOOK_MS = 1000;
 
-/** How often, and how many times, it is looked whether the state of a group is written down. */
+/** Polling interval and attempt limit while waiting for a group's state to become durable. */
 const SETTLE_LOOK_MS = 10;
 const SETTLE_LOOKS = 100;
 
 /**
- * Groups that are brought up to date, or asked to sleep, between two looks. One after the other:
- * each can take a millisecond, and clients of the others must not wait for all of them.
+ * Maximum number of groups updated or asked to sleep per check. The work is spread over the
+ * interval, because each group can block other clients for a millisecond.
  */
 const KEPT_UP_PER_LOOK = 128;
 
-/** Groups that get the members of the cluster at the same time, and how often the next ones do. */
+/** Batch size and interval for applying the cluster's membership to the groups. */
 const ALIGNED_AT_ONCE = 16;
 const ALIGN_MS = 100;
 
-/** How long a voter may take to open a group for a node that cannot lead it. */
+/** Timeout of the ping with which a non-voter wakes a group on the voters. */
 const WAKE_MS = 5000;
 
-/** Votes and first entries; whoever sends more has to send it again. */
+/** Maximum number of packets queued for a waking group. Further packets are dropped. */
 const WAITING_MAX = 256;
 
 /**
- * The groups of a node besides that of the cluster. One that nobody uses sleeps: it has no core, no
- * machine and no timer; only the end of its log is in memory. It wakes when a client or another
- * member needs it.
+ * Manages all groups of a node except the cluster group. An idle group sleeps: it has no core,
+ * state machine or timer, and only the tail of its log is in memory. It wakes when a client or
+ * another member needs it.
  *
- * Its members sleep only together, when all of them have everything durably (`sleep.ts`). So nobody
- * misses anything, and whoever wakes first can lead.
+ * A group sleeps on all members together, once each has stored every entry (`sleep.ts`). So
+ * whichever member wakes first can become leader.
  */
 export class Groups {
-  /** Whether every group that has a node as a member was added. Set by whoever adds them late. */
+  /** Whether all groups with member `id` have been added. Set by an owner that adds lazily. */
   knowsGroupsOf: (id: NodeId) => boolean = () => true;
   readonly #port: GroupsPort;
   readonly #agreement: SleepAgreement;
   readonly #residents = new Map<GroupId, Resident>();
-  /** Of the cluster, and so of every group. */
+  /** The members of the cluster, which every group should also have. */
   #members: readonly Member[] = [];
   #timer: Timer | null = null;
   #alignTimer: Timer | null = null;
@@ -120,12 +120,12 @@ export class Groups {
     return this.#residents.size;
   }
 
-  /** How many are in memory. */
+  /** The number of groups in memory. */
   get awake(): number {
     return [...this.#residents.values()].filter(({ stage }) => stage !== 'asleep').length;
   }
 
-  /** Takes part in a group from now on. Gives what tells that clients of this node use it. */
+  /** Registers a group. Returns the tracker in which callers record client activity. */
   add(plan: GroupPlan): Usage {
     const { group } = plan;
     const log = this.#port.restored(group);
@@ -145,17 +145,17 @@ export class Groups {
       isRemoved: false,
     };
     this.#residents.set(group, resident);
-    // What may be missing here is repaired by a leader.
+    // A group that may have lost entries must be awake for its leader to repair it.
     if (plan.staysAwake || (log?.recovering ?? null) !== null) this.#wake(resident);
     else if (this.#members.length > 0 && hasOthers(resident, this.#members)) {
-      // A node that leaves waits for this group, which was not here at the last `follow`.
+      // The group missed the last `follow`. Update its members: a leaving node waits for that.
       this.#alignTimer?.cancel();
       this.#alignTimer = this.#port.clock.after(0, () => this.#align());
     }
     return resident.usage;
   }
 
-  /** The group does not sleep any more. */
+  /** Wakes the group and prevents it from sleeping again. */
   keepAwake(group: GroupId): void {
     const resident = this.#residents.get(group);
     if (resident === undefined || resident.staysAwake) return;
@@ -163,23 +163,23 @@ export class Groups {
     this.#wake(resident);
   }
 
-  /** This node has founded a group that nobody has used. @throws {QuorliteError} `moved` */
+  /** Sets the log of a group just created here. @throws {QuorliteError} `moved` if removed */
   founded(group: GroupId, log: RestoredGroup): void {
     const resident = this.#residents.get(group);
     if (resident === undefined) {
       this.#port.remove(group);
-      throw new QuorliteError('moved', 'this node was away, and others gave it up: try again');
+      throw new QuorliteError('moved', 'aborted while this node was unreachable: try again');
     }
     assert(resident.stage === 'asleep' && resident.log === null, () => `Group ${group} is used`);
     resident.log = log;
   }
 
-  /** The last entry of a group that sleeps, all of which is applied; 0: it has none here. */
+  /** Returns the last index of a sleeping group, or 0 if it has no log here. */
   restingIndex(group: GroupId): Index {
     return endOf(this.#residents.get(group)?.log ?? null).index;
   }
 
-  /** Its replica, while it is in memory. */
+  /** Returns the group's replica, or null if the group is not in memory. */
   replica(group: GroupId): Replica | null {
     return this.#residents.get(group)?.open?.group.replica ?? null;
   }
@@ -198,11 +198,11 @@ export class Groups {
     const resident = this.#residents.get(group);
     this.#residents.delete(group);
     this.#port.remove(group);
-    // Who has called is told that nobody answers.
+    // Deliver the queued calls, so that their senders get an error response.
     if (resident !== undefined) this.#deliver(resident);
   }
 
-  /** A client of this node needs the group: `onAwake` follows, unless it is awake. */
+  /** Wakes a group for a local client. `onAwake` is called unless the group is already in use. */
   wake(group: GroupId): void {
     const resident = this.#residents.get(group);
     if (resident === undefined) return;
@@ -214,14 +214,14 @@ export class Groups {
     this.#wake(resident);
   }
 
-  /** Takes a packet for a group that is not awake; false when there is none such. */
+  /** Queues a packet for a group that is not ready. Returns false if the caller must handle it. */
   onPacket(from: NodeId, packet: Packet): boolean {
     if (!('group' in packet)) return false;
     const resident = this.#residents.get(packet.group);
     if (resident === undefined || resident.isReady) return false;
     const isAwake = resident.stage === 'awake';
     if (isAwake && packet.kind !== 'call') return false;
-    // Replies are to what it asked before it slept.
+    // Drop replies to requests that the group sent before it slept.
     if (packet.kind === 'raft' && packet.message.kind.endsWith('-reply')) return true;
     if (resident.waiting.length < WAITING_MAX) resident.waiting.push({ from, packet });
     if (isAwake) this.#use(resident);
@@ -229,7 +229,7 @@ export class Groups {
     return true;
   }
 
-  /** What came over a connection that has ended is not delivered any more. */
+  /** Drops the queued packets from a disconnected peer. */
   onDisconnected(peer: NodeId): void {
     for (const { waiting } of this.#residents.values()) {
       const others = waiting.filter(({ from }) => from !== peer);
@@ -237,13 +237,13 @@ export class Groups {
     }
   }
 
-  /** This node leads a group: it will have to execute commands. */
+  /** Opens the state machine of a group that this node now leads. */
   onLeader(group: GroupId): void {
     const resident = this.#residents.get(group);
     if (resident !== undefined) this.#use(resident);
   }
 
-  /** These are the members of the cluster now, and shall be those of every group. */
+  /** Sets the cluster's members and starts applying them to every group. */
   follow(members: readonly Member[]): void {
     this.#members = members;
     for (const { open } of this.#residents.values()) open?.group.membership.follow(members);
@@ -251,7 +251,7 @@ export class Groups {
     this.#align();
   }
 
-  /** Whether a group has `id` as a member for good, as far as this node knows. */
+  /** Whether `id` is a committed member of any group, as far as this node knows. */
   hasMember(id: NodeId): boolean {
     return [...this.#residents.values()].some((resident) => {
       const core = resident.open?.group.replica.core;
@@ -266,7 +266,7 @@ export class Groups {
     this.#alignTimer?.cancel();
   }
 
-  /** Wakes groups that have other members than the cluster, a few at a time. */
+  /** Wakes the groups whose members differ from the cluster's, a few at a time. */
   #align(): void {
     const others = [...this.#residents.values()].filter((resident) => {
       const members = membersOf(resident);
@@ -295,7 +295,7 @@ export class Groups {
     });
   }
 
-  /** `index`: what the state stands for when nothing is kept of it. */
+  /** Opens the state machine. On a witness, which has no data, `index` is its applied index. */
   #openMachine(resident: Resident, index: Index, done: (machine: Machine) => void): void {
     if (this.#port.isWitness) {
       done(new WitnessMachine(index, this.#port.clock, () => logStartOf(resident)));
@@ -312,7 +312,7 @@ export class Groups {
     const { group: id, founders } = resident.plan;
     const isFounder = founders.some(({ incarnation }) => incarnation === this.#port.incarnation);
     if (resident.log === null && isFounder) {
-      // Equal on all founders, so it does not matter who of them leads first.
+      // All founders write the same entry, so any of them can be the first leader.
       const write = foundingWrite(founders);
       this.#port.found(id, write);
       resident.log = foundedGroup(write);
@@ -334,7 +334,7 @@ export class Groups {
     this.#lookSoon();
   }
 
-  /** Gets the group a leader: this node, or who can be one when it has no vote. */
+  /** Starts an election, or wakes the voters if this node cannot vote. */
   #lead({ id: group, replica: { raft } }: Group): void {
     raft.standNow();
     if (raft.role !== 'learner') return;
@@ -342,12 +342,12 @@ export class Groups {
     for (const voter of raft.config.voters) this.#port.calls.call(voter, question, () => {});
   }
 
-  /** Some may have to wait on. */
+  /** Delivers the queued packets. Some may be queued again. */
   #deliver({ waiting }: Resident): void {
     for (const { from, packet } of waiting.splice(0)) this.#port.deliver(from, packet);
   }
 
-  /** The group needs its machine: `onAwake` follows, unless it has been told. */
+  /** Opens the group's state machine and calls `onAwake`, unless that was already done. */
   #use(resident: Resident): void {
     const { open } = resident;
     if (open === null || resident.isUsed) return;
@@ -376,7 +376,7 @@ export class Groups {
 
   #keepUp(resident: Resident): void {
     if (this.#closed) return;
-    // What was written elsewhere is applied a little later, when clients do not wait for it.
+    // Apply replicated writes in the background, even if no local client needs them.
     if (isBehind(resident)) this.#use(resident);
     if (this.#mayOffer(resident)) this.#offer(resident);
   }
@@ -385,21 +385,21 @@ export class Groups {
     return !staysAwake && usage.idleMs >= this.#port.sleepAfterMs;
   }
 
-  /** This node leads it, and nobody uses it here. */
+  /** Whether this node leads the group, the group is idle here, and all followers are current. */
   #mayOffer(resident: Resident): boolean {
     const replica = resident.open?.group.replica;
     if (replica?.isReady !== true || resident.isOffered || !this.#isUnused(resident)) return false;
-    // Who lacks entries keeps it awake, and the others must not forget them before.
+    // Stay awake while a follower is behind: compaction would drop the entries it needs.
     const { progress, last } = replica.raft.status();
     return progress.every(({ match }) => match >= last);
   }
 
-  /** Lets a group sleep if nobody uses it anywhere. */
+  /** Puts a group to sleep if it is idle on all members. */
   #offer(resident: Resident): void {
-    const { replica } = must(resident.open, () => 'It is not awake').group;
+    const { replica } = must(resident.open, () => 'The group is not awake').group;
     resident.isOffered = true;
     const { group } = resident.plan;
-    // Others come first the next time, if this one cannot sleep.
+    // Move the group to the end of the map, so that others are tried first next time.
     this.#residents.delete(group);
     this.#residents.set(group, resident);
     const end = (): void => {
@@ -421,7 +421,7 @@ export class Groups {
     });
   }
 
-  /** Another member that leads the group asks whether it may sleep. */
+  /** Handles the leader's request to prepare the group for sleep. */
   #settleFor(group: GroupId, done: (at: Position | null) => void): void {
     const resident = this.#residents.get(group);
     if (resident?.stage === 'asleep') {
@@ -431,7 +431,7 @@ export class Groups {
     } else done(null);
   }
 
-  /** Writes the state down; `done` gets the end of the log, or null when it cannot sleep now. */
+  /** Persists the state. Calls `done` with the log's end, or null if the group cannot sleep. */
   #settle(resident: Resident, done: (at: Position | null) => void): void {
     const { open } = resident;
     const { clock } = this.#port;
@@ -474,7 +474,7 @@ export class Groups {
   }
 
   #sleep(resident: Resident): void {
-    const { group, machine } = must(resident.open, () => 'It is not awake');
+    const { group, machine } = must(resident.open, () => 'The group is not awake');
     resident.stage = 'leaving';
     resident.open = null;
     resident.log = resident.isRemoved ? null : logOf(group.replica);

@@ -4,25 +4,23 @@ import type { Hello, Transport } from '../peer/transport.ts';
 import type { CoreMessage } from '../replica/core.ts';
 import type { Replica } from '../replica/replica.ts';
 
-/** Rounds of one turn: a write that became durable at once may ask for the next. */
+/** Maximum drain-and-flush rounds per turn. A completed write can trigger another round. */
 const ROUNDS_MAX = 8;
 
-/** Replicas whose time comes within so much are ticked together. */
+/** Minimum interval between ticks, so that close deadlines share one timer. */
 const TICK_MS = 4;
 
-/** The journal as the host drives it. */
+/** The part of the journal that the host uses. */
 export interface Flushable {
   /** Writes and syncs everything appended; may call back before it returns. */
   flush(): void;
 }
 
 /**
- * Runs the replicas of one process over one disk, one network and one clock.
- *
- * A turn runs once per turn of the event loop in which something arrived, after all of it arrived
- * (`Clock.defer`), or at once while clients come one at a time: each replica with something to do
- * is drained, messages that need no disk are handed to the network, then the journal writes and
- * syncs once for all of them.
+ * Runs the replicas of one process, which share a disk, a network and a clock. Work is batched in
+ * turns. A turn runs after the events of an event loop iteration (`Clock.defer`), or immediately if
+ * requests are not concurrent. It drains each replica with pending work, sends the messages that
+ * need no disk write, and then writes and syncs the journal once for all replicas.
  */
 export class Host {
   readonly #clock: Clock;
@@ -47,20 +45,20 @@ export class Host {
     this.#journal = options.journal;
   }
 
-  /** Takes a replica in and starts to tick it. */
+  /** Registers a replica and starts running it. */
   add(replica: Replica): void {
     this.#replicas.set(replica.group, replica);
     this.schedule(replica.group);
   }
 
-  /** Lets go of a replica, which takes no turn any more. */
+  /** Unregisters and closes a replica. */
   remove(replica: Replica): void {
     this.#replicas.delete(replica.group);
     this.#dirty.delete(replica);
     replica.close();
   }
 
-  /** Gives `group` a turn after the events of this turn of the loop. */
+  /** Schedules the pending work of `group` to run after the current events. */
   schedule(group: GroupId): void {
     const replica = this.#replicas.get(group);
     if (replica === undefined || this.#closed) return;
@@ -75,7 +73,7 @@ export class Host {
     else this.#clock.defer(run);
   }
 
-  /** A message for the core of a group. */
+  /** Delivers a consensus message to a group. */
   onMessage(group: GroupId, message: CoreMessage): void {
     this.#replicas.get(group)?.onMessage(message);
   }
@@ -121,12 +119,12 @@ export class Host {
     this.#arm(turned);
   }
 
-  /** Closing happens inside callbacks of a turn. */
+  /** Rereads `#closed`, which a callback may have set during the turn. */
   #stopped(): boolean {
     return this.#closed;
   }
 
-  /** Sets the timer for the first of these that has something to do, unless it is set before. */
+  /** Sets the timer to the replicas' earliest deadline, unless it already fires sooner. */
   #arm(replicas: Iterable<Replica>): void {
     let at = Infinity;
     for (const replica of replicas) at = Math.min(at, replica.deadline());

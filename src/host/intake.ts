@@ -9,21 +9,21 @@ import type { Snapshot, SnapshotOffer } from '../storage/snapshot-file.ts';
 import type { SnapshotStore } from '../storage/snapshots.ts';
 import type { SnapshotAnswer, SnapshotPiece } from './snapshot-wire.ts';
 
-/** What receiving needs of the replica. */
+/** The replica operations needed to receive a snapshot. */
 export interface IntakePort {
   /** Index up to which this node's log is known committed. */
   commit(): Index;
-  /** The state is damaged and waits for a copy, whatever the log holds. */
+  /** Whether the local database is damaged and needs a snapshot even if the log is complete. */
   repairing(): boolean;
-  /** Index of this node's state. */
+  /** Returns the index of the last applied entry. */
   applied(): Index;
-  /** What is offered is older than this node's state: the sender must be asked for more. */
+  /** Requests a newer snapshot, because the offered one is older than the local state. */
   tooOld(): void;
-  /** Takes the state over; `done` once the machine has it. */
+  /** Installs the snapshot; calls `done` once the state machine has loaded it. */
   install(mark: SnapshotMark, path: string, done: (outcome: 'installed' | 'ignored') => void): void;
 }
 
-/** Receives copies of the state, piece by piece, going on after a lost connection. */
+/** Receives snapshots in chunks, and resumes after a lost connection. */
 export class Intake {
   readonly #group: GroupId;
   readonly #store: SnapshotStore;
@@ -37,7 +37,7 @@ export class Intake {
     readonly store: SnapshotStore;
     readonly port: IntakePort;
     readonly logger: Logger;
-    /** It needs no state: only its log begins anew. */
+    /** A witness stores no snapshot data; it only resets its log to the snapshot's position. */
     readonly isWitness: boolean;
   }) {
     this.#group = options.group;
@@ -47,20 +47,20 @@ export class Intake {
     this.#isWitness = options.isWitness;
   }
 
-  /** The state is being replaced by a copy that came earlier: takes no other one until told. */
+  /** While set to true, new snapshots are rejected because an earlier one is being installed. */
   finishing(finishing: boolean): void {
     this.#finishing = finishing;
   }
 
-  /** Takes a piece; `answer` is called exactly once. */
+  /** Handles a snapshot chunk; `answer` is called exactly once. */
   onPiece(piece: SnapshotPiece, answer: (answer: SnapshotAnswer) => void): void {
     if (piece.mark.index <= this.#port.commit() && !this.#port.repairing()) {
-      // The log holds all of it: nothing to install, the leader goes on with entries.
+      // The local log already covers this snapshot, so the leader can continue with entries.
       answer({ kind: 'installed' });
       return;
     }
     if (piece.mark.index < this.#port.applied()) {
-      // Taking it would take back what was read here.
+      // Installing it would roll back data that clients may have read here.
       answer({ kind: 'refused', reason: 'it is older than the state it would replace' });
       this.#port.tooOld();
       return;
@@ -102,7 +102,7 @@ export class Intake {
     return { id: hash, group: this.#group, position: { index, term }, config, size };
   }
 
-  /** A copy that is here since before is read back before it is used. */
+  /** Verifies a snapshot that is already on disk, then installs it. */
   #verify(snapshot: Snapshot, mark: SnapshotMark, answer: (answer: SnapshotAnswer) => void): void {
     this.#finishing = true;
     this.#store.verify(snapshot, (error) => {

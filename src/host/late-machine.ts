@@ -2,12 +2,12 @@ import { must } from '../base/assert.ts';
 import type { Entry, Index } from '../raft/entry.ts';
 import type { Finished, Machine, SnapshotOutcome } from '../replica/machine.ts';
 
-/** Opens the machine behind a `LateMachine`, or fails for good. */
+/** Opens the state machine wrapped by a `LateMachine`. On failure, `done` is never called. */
 export type OpenMachine = (done: (machine: Machine) => void) => void;
 
 /**
- * A machine that is opened when it is needed. Until then only its index is known, and nothing can
- * be applied: its replica votes and stores entries, which is all that others need of it.
+ * A state machine that is opened on first use. Until then only its index is known and no entry can
+ * be applied, but its replica can still vote and store entries.
  */
 export class LateMachine implements Machine {
   /** Index of the state on the disk, when it is known. */
@@ -18,25 +18,25 @@ export class LateMachine implements Machine {
   #onFatal: (error: Error) => void = () => {};
   #onDamaged: () => void = () => {};
 
-  /** `durable`: what its files say, which this process has closed. */
+  /** `durable` is the index that was on disk when this process closed the state machine. */
   constructor(durable: Index, open: OpenMachine) {
     this.durable = durable;
     this.#open = open;
   }
 
-  /** One that is open. */
+  /** Wraps a state machine that is already open. */
   static of(machine: Machine): LateMachine {
     const late = new LateMachine(machine.applied, () => {});
     late.#machine = machine;
     return late;
   }
 
-  /** What is behind it; null: nothing yet. */
+  /** The wrapped state machine, or null if it is not open yet. */
   get machine(): Machine | null {
     return this.#machine;
   }
 
-  /** Calls `done` when it is open; at once when it is. */
+  /** Opens the state machine if necessary, then calls `done`. */
   open(done: (machine: Machine) => void): void {
     if (this.#machine !== null) {
       done(this.#machine);
@@ -51,7 +51,7 @@ export class LateMachine implements Machine {
       this.#machine = machine;
       machine.onFatal = this.#onFatal;
       machine.onDamaged = this.#onDamaged;
-      // The files are not what was closed: who waits must know before they use it.
+      // The files changed since they were closed. Report the damage before callers use them.
       if (machine.applied !== this.durable) this.#onDamaged();
       for (const wait of this.#waiting?.splice(0) ?? []) wait(machine);
     });
@@ -79,7 +79,7 @@ export class LateMachine implements Machine {
     if (this.#machine !== null) this.#machine.onDamaged = report;
   }
 
-  // What only a leader does, or a replica that applies: it is open then.
+  // The next four methods are called only while the state machine is open.
 
   seal(): Uint8Array {
     return this.#opened.seal();

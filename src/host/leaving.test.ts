@@ -6,7 +6,7 @@ import { SECOND, TestCluster, type TestNode } from './cluster.suite.ts';
 import { leaveCluster } from './leaving.ts';
 import { CLUSTER_GROUP } from './node-ports.ts';
 
-/** Asks a node to remove others; gives what it answers. */
+/** Asks a node to remove members, and returns the results. */
 function remove(node: TestNode, ...ids: readonly NodeId[]): readonly (string | null)[] {
   const outcomes: (string | null)[] = [];
   for (const id of ids) node.host.requests.remove(id, 10_000, (outcome) => outcomes.push(outcome));
@@ -27,7 +27,7 @@ function membersOf(node: TestNode): string {
   return node.host.config.members.map(({ id }) => id).join('');
 }
 
-test('M14: a node that leaves a cluster of two and crashes takes no database with it', () => {
+test('M14: no database is lost when a node crashes while leaving a cluster of two', () => {
   const cluster = new TestCluster();
   cluster.openSecond('c').count(SECOND, 'x');
   const [staying, leaving] = ['b', 'c'].map((id) => cluster.node(id)) as [TestNode, TestNode];
@@ -44,7 +44,7 @@ test('M14: a node that leaves a cluster of two and crashes takes no database wit
   assert.match(String(again.stopped), /was removed from the cluster/);
 });
 
-test('of nodes that all leave at once the last one stays, with everything', () => {
+test('if all nodes leave at once, the last one stays and keeps all data', () => {
   const cluster = new TestCluster();
   cluster.openSecond('b').count(SECOND, 'x');
   const left: NodeId[] = [];
@@ -65,7 +65,7 @@ test('of nodes that all leave at once the last one stays, with everything', () =
   assert.equal(last.count(SECOND, 'x'), '2');
 });
 
-test('a leader that is removed hands over first', () => {
+test('a leader that is removed transfers leadership first', () => {
   const cluster = new TestCluster();
   const leader = cluster.leaderOf(CLUSTER_GROUP);
   cluster.openSecond(leader.host.self.id);

@@ -5,20 +5,20 @@ import type { NodeHost } from './node-host.ts';
 /** How long leaving the cluster may take. */
 const LEAVE_MS = 20_000;
 
-/** How soon it is asked again: another node may lead by then, or others have left. */
+/** Delay before retrying a failed removal request. */
 const RETRY_MS = 100;
 
-/** What a node that leaves is told. */
+/** Callbacks of `leaveCluster`. */
 export interface LeavingEvents {
-  /** It is no member any more; `others` are where it finds the cluster. */
+  /** Called once the node is removed; `others` are the remaining members' addresses. */
   readonly onLeft: (others: readonly Address[]) => void;
-  /** `error`: null, or `code: message`: it is still a member, or may be. */
+  /** Called last, with null or `code: message`. After an error the node may still be a member. */
   readonly onEnd: (error: string | null) => void;
 }
 
 /**
- * Takes a node out of its cluster, unless it is all that is left of it: when all nodes leave at the
- * same time, the last one keeps the databases.
+ * Removes this node from its cluster, unless it is the only member. If all nodes leave at the same
+ * time, the last one keeps the databases.
  */
 export function leaveCluster(
   host: Pick<NodeHost, 'wasRemoved' | 'config' | 'requests' | 'self'>,

@@ -2,7 +2,7 @@ import { QuorliteError } from '../base/errors.ts';
 import type { GroupId } from '../base/ids.ts';
 import type { Machine } from '../replica/machine.ts';
 
-/** Opens the machine of a group; `isSettled`: this process has closed it before. */
+/** Opens a group's state machine. `isSettled` is true if this process closed it earlier. */
 export type MakeMachine = (group: GroupId, isSettled: boolean) => Promise<Machine>;
 
 /** Opens the machines of a node's groups, and closes those that are left when the node stops. */
@@ -10,14 +10,14 @@ export class Machines {
   readonly #make: MakeMachine;
   readonly #opening = new Set<Promise<void>>();
   readonly #open = new Map<Machine, GroupId>();
-  /** Those that were closed. */
+  /** The groups whose state machines this process has closed. */
   readonly #settled = new Set<GroupId>();
 
   constructor(make: MakeMachine) {
     this.#make = make;
   }
 
-  /** Calls `done` with the machine of a group, or why it cannot be opened. */
+  /** Opens a group's state machine and calls `done` with it or with the error. */
   open(group: GroupId, done: (error: Error | null, machine: Machine | null) => void): void {
     const opening = this.#make(group, this.#settled.delete(group)).then(
       (machine) => {
@@ -33,7 +33,7 @@ export class Machines {
     this.#opening.add(opening);
   }
 
-  /** Closes one; its files can be opened again then. */
+  /** Closes a state machine, after which its files can be reopened. */
   async close(machine: Machine): Promise<void> {
     await machine.close();
     const group = this.#open.get(machine);
@@ -41,7 +41,7 @@ export class Machines {
     if (group !== undefined) this.#settled.add(group);
   }
 
-  /** Closes all of them. */
+  /** Closes all state machines, including those still being opened. */
   async closeAll(): Promise<void> {
     await Promise.all(this.#opening);
     await Promise.all([...this.#open.keys()].map((machine) => this.close(machine)));

@@ -31,7 +31,7 @@ const SELF: Member = {
 
 const OPTIONS: NodeHostOptions = { ...SELF, ...PLAIN_OPTIONS };
 
-/** A start of the node on what `disk` holds, with a machine that has applied so much. */
+/** Starts a node from `disk`, with a state machine at index `applied`. */
 function start(disk: MemoryDisk, applied: number) {
   const storage = open(disk);
   const { clock, random, transport } = SURROUNDINGS;
@@ -111,7 +111,7 @@ function reasonOn(disk: MemoryDisk): string | null {
   return open(disk).restored(CLUSTER_GROUP)?.recovering ?? null;
 }
 
-test('makeReplica() remembers that the log lost what its state had applied', () => {
+test('makeReplica() durably records that the log lost applied entries', () => {
   const disk = diskWith(foundingWrite([SELF]));
   assert.equal(reasonOn(disk), null);
   assert.equal(start(disk, 5).raft.status().recovering, true);
@@ -119,7 +119,7 @@ test('makeReplica() remembers that the log lost what its state had applied', () 
   assert.equal(start(disk, 1).raft.status().recovering, true, 'also when the state goes back');
 });
 
-test('makeReplica() remembers that the log begins after what its state has', () => {
+test('makeReplica() durably records a gap between the state and the start of the log', () => {
   const config = { ...EMPTY_CONFIG, voters: ['a'], members: [SELF] };
   const disk = diskWith({
     ...foundingWrite([SELF]),
@@ -130,12 +130,12 @@ test('makeReplica() remembers that the log begins after what its state has', () 
   assert.match(reasonOn(disk) ?? '', /begins after entry 10, the database ends at 5/);
 });
 
-test('makeReplica() takes no entries that were replaced for those of the leader', () => {
+test('makeReplica() does not mistake overwritten entries for those of the leader', () => {
   const disk = diskWith(foundingWrite(['a', 'b', 'c'].map((id) => ({ ...SELF, id }))));
   const { journal } = open(disk);
   for (const write of [
     { hardState: { term: 1, vote: null }, entries: entriesFrom(2, 8) },
-    // These replace what was never committed, and will be lost without a trace.
+    // These entries overwrite uncommitted ones. The test then destroys them on disk.
     { hardState: { term: 2, vote: null }, entries: entriesFrom(3, 4, 2, 700) },
     { entries: entriesFrom(7, 2, 2), commit: 6 },
     { entries: entriesFrom(9, 1, 2), commit: 8 },

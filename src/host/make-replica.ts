@@ -27,7 +27,7 @@ import {
 
 const EMPTY_MARK: SnapshotMark = { index: 0, term: 0, config: EMPTY_CONFIG };
 
-/** What a replica tells its node. */
+/** Events that a replica reports to its node. */
 export interface ReplicaEvents {
   fatal(error: Error): void;
   onConfig(config: Config): void;
@@ -37,14 +37,14 @@ export interface ReplicaEvents {
   onDamaged(): void;
 }
 
-/** A replica, and the rest of an installation that a crash interrupted. */
+/** A new replica, and the snapshot whose installation a crash interrupted, if any. */
 export interface MadeReplica {
   readonly replica: Replica;
-  /** The copy that the log begins after and the machine has not taken over yet; else null. */
+  /** The snapshot that precedes the log but is not yet in the state machine, or null. */
   readonly unfinished: Snapshot | null;
 }
 
-/** What a replica is made from. */
+/** The dependencies of `makeReplica`. */
 export interface ReplicaParts {
   readonly group: GroupId;
   readonly machine: Machine;
@@ -57,15 +57,15 @@ export interface ReplicaParts {
   readonly events: ReplicaEvents;
 }
 
-/** Puts a group's core, log and machine together from what the disk gave back. */
+/** Creates a group's replica from the log and state machine recovered from disk. */
 export function makeReplica(parts: ReplicaParts): MadeReplica {
   const { group, machine, options, ports, host, measures, events } = parts;
   const { clock, logger, transport, journal, snapshots } = ports;
   const start = reconcile(parts.restored, machine.applied, snapshots.list(group));
   if (start.lost !== null) logger.warn?.('Waiting for a copy of the state', { reason: start.lost });
   if (start.restored.recovering && (parts.restored?.recovering ?? null) === null) {
-    // Found here, not by the journal: it has to be known at the next start too.
-    journal.damaged(group, start.lost ?? 'the state outlived the log', () => {});
+    // The journal did not detect this damage itself. Record it so that it survives a restart.
+    journal.damaged(group, start.lost ?? 'the state is ahead of the log', () => {});
     journal.flush();
   }
   const core = makeCore(parts, start.restored);
@@ -117,19 +117,19 @@ function packetOf(group: GroupId, message: CoreMessage): Packet {
   return { kind: 'note', group, topic, body: encodeChainMessage(message) };
 }
 
-/** What a group starts from. */
+/** The state of a group at startup. */
 export interface Start {
   readonly restored: Restored;
-  /** A snapshot the log begins after, and the machine does not have. */
+  /** The snapshot that must still be loaded into the state machine, or null. */
   readonly unfinished: Snapshot | null;
-  /** Why the state has to come from another node; null when it has not. */
+  /** Why a snapshot from another node is needed, or null if none is. */
   readonly lost: string | null;
 }
 
 /**
- * Holds the log against the machine. The machine may be behind (its tail was not synced): entries
- * are applied again. It may be behind the beginning of the log: then a copy finishes the job, or
- * must come from another node. It can be ahead only when the log lost entries.
+ * Compares the log with the state machine at startup. If the machine is behind, entries are
+ * reapplied. If it is behind the start of the log, it needs a snapshot, from disk or from another
+ * node. It can be ahead only if the log lost entries.
  */
 export function reconcile(
   group: RestoredGroup | null,
@@ -145,7 +145,7 @@ export function reconcile(
   const recovering = (group?.recovering ?? null) !== null;
   const base = { hardState, mark, entries, commit };
   if (applied > last) {
-    // The state outlived the log: what the log acknowledged is not all there.
+    // The state machine is ahead of the log, so the log has lost acknowledged entries.
     return whole({ ...base, applied: last, recovering: true }, null);
   }
   if (applied >= mark.index) return whole({ ...base, applied, recovering }, null);

@@ -92,7 +92,7 @@ function leading() {
   return { clock, agree, hear, replica, needed, membership };
 }
 
-test('Membership.join() tells success of what is in force once it is committed', () => {
+test('Membership.join() reports success only once the configuration is committed', () => {
   const { clock, agree, membership } = leading();
   const told: MembershipOutcome[] = [];
   membership.join(memberOf('d', 'd'), 500, () => {});
@@ -104,7 +104,7 @@ test('Membership.join() tells success of what is in force once it is committed',
   assert.deepEqual(told, [null]);
 });
 
-test('Membership.join() does not know what becomes of what is not committed in time', () => {
+test('Membership.join() reports an unknown outcome if the commit times out', () => {
   const { clock, membership } = leading();
   const told: MembershipOutcome[] = [];
   membership.join(memberOf('d', 'd'), 500, () => {});
@@ -113,7 +113,7 @@ test('Membership.join() does not know what becomes of what is not committed in t
   assert.match(told.join(), /^unknown-outcome: /);
 });
 
-test('Membership.join() is nothing for a node that leads no more', () => {
+test('Membership.join() fails on a node that lost leadership', () => {
   const { clock, hear, membership } = leading();
   const told: MembershipOutcome[] = [];
   membership.join(memberOf('d', 'd'), 500, () => {});
@@ -148,7 +148,7 @@ test('Membership.remove() keeps a member until no database needs it, and says so
   assert.equal(told[1], null);
 });
 
-test('Membership.remove() leaves somebody who can vote', () => {
+test('Membership.remove() refuses to remove the last node that can vote', () => {
   const { agree, membership } = leading();
   const told: MembershipOutcome[] = [];
   for (const id of ['c', 'b', 'a']) {
@@ -158,7 +158,7 @@ test('Membership.remove() leaves somebody who can vote', () => {
   assert.match(told.join(), /^membership: Cannot remove a: no other node would be left to vote$/);
 });
 
-test('Membership.isMember() takes nobody for a member who is not for good', () => {
+test('Membership.isMember() counts only committed members', () => {
   const { agree, membership } = leading();
   membership.join(memberOf('d', 'd'), 500, () => {});
   assert.deepEqual(
@@ -169,7 +169,7 @@ test('Membership.isMember() takes nobody for a member who is not for good', () =
   assert.equal(membership.isMember(memberOf('d', 'd')), true);
 });
 
-test('ClusterRequests does not take a new data directory for the one that is being removed', () => {
+test('ClusterRequests does not confuse a new data directory with the one being removed', () => {
   const { clock, agree, membership, replica } = leading();
   const handlers = new Map<number, CallHandler>();
   const handle = (group: number, topic: number, one: CallHandler): void => {

@@ -10,25 +10,25 @@ import type { Absence } from './absence.ts';
 import { hasVote, type MemberView, needsCare, nextSteps, removal } from './duties.ts';
 import { isSame, isUnchanged, memberOf } from './member.ts';
 
-/** How often a leader looks whether a learner has caught up. */
+/** Interval at which the leader checks whether a learner has caught up. */
 const LOOK_MS = 25;
 
-/** How often it looks whether a member is lost, or is there again. */
+/** Interval at which the leader checks for lost or returning members. */
 const WATCH_MS = 1000;
 
-/** How long a voter is out of reach before a standby votes in its place. */
+/** How long a voter must be unreachable before a standby replaces it. */
 const LOST_MS = 10_000;
 
-/** Time for a change that nobody asked for. */
+/** Timeout for automatic membership changes. */
 const CHANGE_MS = 5000;
 
-/** Rounds of catching up before people are told that a learner is too slow (thesis 4.2.1). */
+/** Catch-up rounds before a slow learner is logged (Raft thesis, 4.2.1). */
 const ROUNDS_MAX = 10;
 
-/** What became of a wish to change the membership: null, or `code: message`. */
+/** The result of a membership change: null on success, otherwise `code: message`. */
 export type MembershipOutcome = string | null;
 
-/** What a learner has to have before it is close. */
+/** One catch-up round of a learner, which ends when the learner reaches index `goal`. */
 interface Round {
   readonly startedAt: number;
   readonly goal: Index;
@@ -36,8 +36,8 @@ interface Round {
 }
 
 /**
- * The leader's care for who takes part: lets nodes in as learners, promotes them once they are
- * close, takes them out, and keeps their addresses.
+ * Manages a group's membership on its leader: adds nodes as learners, promotes them once they have
+ * caught up, removes them, and updates their addresses.
  */
 export class Membership {
   readonly #replica: Replica;
@@ -51,9 +51,9 @@ export class Membership {
   #closed = false;
   /** When the configuration or the leader changed. */
   #changedAt = 0;
-  /** Who shall be the members, when that is decided elsewhere. */
+  /** The target members set by `follow`, or null. */
   #wanted: readonly Member[] | null = null;
-  /** A change towards that is under way. */
+  /** Whether a change towards `#wanted` is in progress. */
   #isFollowing = false;
 
   constructor(options: {
@@ -78,15 +78,15 @@ export class Membership {
   }
 
   /**
-   * Whether a node is a member for good. It goes by the data directory: who is being removed may
-   * come back with another one under its old id.
+   * Whether a node is in the committed configuration. Compares data directories, because a removed
+   * node may return with the same id and a new directory.
    */
   isMember({ incarnation }: Member): boolean {
     const { settledConfig } = this.#replica.raft;
     return settledConfig?.members.some((member) => member.incarnation === incarnation) ?? false;
   }
 
-  /** Lets `member` in, or takes note of its new addresses. Leader only. */
+  /** Adds `member` as a learner, or updates its addresses. Leader only. */
   join(member: Member, deadline: number, done: (outcome: MembershipOutcome) => void): void {
     const known = this.config.members.find(({ id }) => id === member.id);
     if (known !== undefined && isSame(known, member) && isUnchanged(known, member)) {
@@ -100,13 +100,13 @@ export class Membership {
   }
 
   /**
-   * Takes `id` out of the cluster. It stays a member until no database needs it: one that lost its
-   * majority with the node could not do without it. Leader only; an unknown id is no error.
+   * Removes `id` from the cluster. The node stays a member until every database has removed it,
+   * because a database may need its vote to do so. Leader only; an unknown id is not an error.
    */
   remove(id: NodeId, deadline: number, done: (outcome: MembershipOutcome) => void): void {
     const { members } = this.config;
     const known = members.find((member) => member.id === id);
-    // Of several that leave at the same time, each has to see who stays.
+    // Wait for pending changes, so that concurrent removals see which members remain.
     if (known === undefined || this.#isPending) {
       this.#settle(deadline, done, () => {
         this.remove(id, deadline, done);
@@ -127,8 +127,8 @@ export class Membership {
   }
 
   /**
-   * A member said hello, or this one, the leader, begins: its addresses may have changed since it
-   * joined.
+   * Updates a member's record from its handshake. Called when a member connects and when the leader
+   * changes.
    */
   onHello(hello: Member): void {
     const known = this.config.members.find(({ id }) => id === hello.id);
@@ -140,8 +140,8 @@ export class Membership {
   }
 
   /**
-   * From now on the members shall be these: whoever leads changes one after the other. A node with
-   * another data directory is another member, which comes when the old one is gone.
+   * Sets the target members; the leader applies the differences one at a time. A node with a new
+   * data directory counts as a new member, and is added after the old one is removed.
    */
   follow(members: readonly Member[]): void {
     if (this.#replica.isChain) return;
@@ -149,7 +149,7 @@ export class Membership {
     this.#follow();
   }
 
-  /** The configuration or the leader changed: somebody may have to get a vote, or to lose it. */
+  /** Checks for members to promote or demote after a configuration or leader change. */
   onChange(): void {
     this.#changedAt = this.#clock.now();
     this.#follow();
@@ -177,9 +177,9 @@ export class Membership {
   }
 
   /**
-   * Members that are gone are removed first, as new ones may have their ids. With `joinsFirst` it
-   * is the other way round, for when that is refused: the last voter cannot go before its successor
-   * is there.
+   * Makes one change towards `#wanted`. Removals come first, because new members may reuse the ids.
+   * After a failure, `joinsFirst` reverses the order: the last voter cannot be removed before its
+   * successor has joined.
    */
   #follow(joinsFirst = false): void {
     const wanted = this.#wanted;
@@ -201,10 +201,10 @@ export class Membership {
     } else if (next !== undefined) this.join(next, this.#clock.now() + CHANGE_MS, done);
   }
 
-  /** Whether a learner is on its way to a vote. */
+  /** Whether a connected learner is waiting to be promoted. */
   #isWaiting(): boolean {
     const { members, learners, voters } = this.config;
-    // Asks about every voter, also after a lost one: only then does the absence of each go on.
+    // Check every voter: `Absence` only keeps counting for nodes that are polled.
     const lost = voters.filter((id) => this.#isLost(id));
     const isPlaceFree = lost.length > 0 || voters.length % 2 === 0;
     return members.some(({ id, role }) => {
@@ -222,7 +222,7 @@ export class Membership {
     return {
       isCurrent: (id) => this.#absence.of(id) === 0 && this.#isClose(id),
       isLost: (id) => this.#isLost(id),
-      // What began before, such as a new database, is known by then.
+      // The delay lets this node learn of databases that were being created at the last change.
       isFree: (id) => settledMs >= WATCH_MS && !this.#isNeeded(id),
     };
   }
@@ -234,13 +234,13 @@ export class Membership {
     if (steps.length === 0) return;
     for (const id of config.learners) this.#rounds.delete(id);
     this.#perform(steps, (outcome) => {
-      if (outcome === null) this.#logger.info?.('Other nodes take part in decisions', { steps });
+      if (outcome === null) this.#logger.info?.('Changed the members or voters', { steps });
     });
   }
 
   /**
-   * A leader that is to leave hands over to a member that stays: it is not told any more which
-   * databases need whom.
+   * If this leader is leaving, transfers leadership to a voter that stays. A leaving node no longer
+   * learns which members the databases need.
    */
   #yield(): boolean {
     const { members, voters } = this.config;
@@ -253,7 +253,7 @@ export class Membership {
     return this.#replica.transferLeadership(heir.id).ok;
   }
 
-  /** Makes a change that nobody waits for. A leader that loses its vote leaves it to the next. */
+  /** Makes an automatic change. If it would cost the leader its vote, transfers leadership. */
   #perform(steps: readonly ConfigStep[], done: (outcome: MembershipOutcome) => void): void {
     const { leader } = this.#replica.raft;
     const isOwn = steps.some(
@@ -263,7 +263,7 @@ export class Membership {
     else this.#change({ steps }, this.#clock.now() + CHANGE_MS, done);
   }
 
-  /** Rounds: each replicates what existed when it began; a short one means it is close. */
+  /** Whether a learner has caught up: it finished a catch-up round within an election timeout. */
   #isClose(id: NodeId): boolean {
     const now = this.#clock.now();
     const { last, progress } = this.#replica.raft.status();
@@ -282,15 +282,15 @@ export class Membership {
     return false;
   }
 
-  /** Whether the configuration in force may still fall back. */
+  /** Whether the current configuration is uncommitted and could still be rolled back. */
   get #isPending(): boolean {
     const { commit, configIndex } = this.#replica.raft.status();
     return configIndex > commit;
   }
 
-  /** What was asked for is in force already: that is success once it is committed, not before. */
+  /** Succeeds if the current configuration is committed; otherwise calls `again` later. */
   #settle(deadline: number, done: (outcome: MembershipOutcome) => void, again: () => void): void {
-    if (!this.#replica.isLeader) done('not-leader: This node does not lead');
+    if (!this.#replica.isLeader) done('not-leader: This node is not the leader');
     else if (!this.#isPending) done(null);
     else if (this.#clock.now() < deadline) this.#later(done, again);
     else done(explain({ kind: 'unknown', reason: 'no majority confirmed it in time' }, ''));
@@ -302,7 +302,7 @@ export class Membership {
       this.#later(done, () => {
         this.#whenGone(member, deadline, done);
       });
-    } else done(`timeout: ${member.id} is still needed: it leaves as soon as no database has it`);
+    } else done(`timeout: ${member.id} is still needed: it leaves once no database depends on it`);
   }
 
   #later(done: (outcome: MembershipOutcome) => void, again: () => void): void {
@@ -328,7 +328,7 @@ export class Membership {
     });
   }
 
-  /** Another change is under way, or the leader is new: it will be possible in a moment. */
+  /** Whether the refusal is temporary (pending change or new leader) and time remains. */
   #mayRetry(outcome: ProposalOutcome, deadline: number): boolean {
     if (outcome.kind !== 'refused') return false;
     const passing = outcome.reason === 'pending' || outcome.reason === 'not-ready';
@@ -336,7 +336,7 @@ export class Membership {
   }
 }
 
-/** Whether a member can have a vote from now on. */
+/** Whether a member's role allows it to remain or become a voter with data. */
 function canVote({ role }: Member): boolean {
   return role === 'voter' || role === 'standby';
 }
@@ -346,7 +346,7 @@ function explain(outcome: ProposalOutcome, detail: string): MembershipOutcome {
     case 'applied':
       return null;
     case 'refused':
-      if (outcome.reason === 'not-leader') return 'not-leader: This node does not lead';
+      if (outcome.reason === 'not-leader') return 'not-leader: This node is not the leader';
       return `membership: Cannot change the membership: ${detail === '' ? outcome.reason : detail}`;
     case 'superseded':
       return 'superseded: Another leader took over before the change was stored';

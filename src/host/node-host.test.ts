@@ -28,7 +28,7 @@ const CONFIG = { ...EMPTY_CONFIG, voters: ['a', 'b', 'c'], members: MEMBERS };
 const MARK = { index: 50, term: 1, config: CONFIG };
 const DIRECTORY = '/data/snapshots';
 
-/** A machine that stopped at entry 5; taking over a copy lasts until the test says so. */
+/** A state machine at entry 5, whose restore completes only when the test allows it. */
 class SlowMachine extends IdleMachine {
   readonly restored: string[] = [];
   takeOver: (applied: number) => void = () => {};
@@ -43,7 +43,7 @@ class SlowMachine extends IdleMachine {
   }
 }
 
-/** The disk of a node that crashed after its log began anew at a copy, before its state did. */
+/** The disk of a node that crashed after resetting its log, before loading the snapshot. */
 async function interrupted(clock: ManualClock): Promise<MemoryDisk> {
   const disk = new MemoryDisk();
   const storage = openAll(disk, clock);
@@ -86,7 +86,7 @@ function openAll(disk: MemoryDisk, clock: ManualClock) {
   });
 }
 
-/** A start on a copy of `from`, which what an earlier start still does cannot touch. */
+/** Starts a node on a copy of `from`, isolated from any node that is still running. */
 function start(from: MemoryDisk, clock: ManualClock) {
   const disk = from.fork();
   const storage = openAll(disk, clock);
@@ -152,7 +152,7 @@ function start(from: MemoryDisk, clock: ManualClock) {
   return { disk, host, machine, stopped, offer };
 }
 
-test('NodeHost finishes what a crash interrupted before it takes another copy', async () => {
+test('NodeHost completes an interrupted snapshot installation before accepting another', async () => {
   const clock = new ManualClock();
   const { host, machine, offer } = start(await interrupted(clock), clock);
   assert.equal(machine.restored.length, 1);
@@ -162,7 +162,7 @@ test('NodeHost finishes what a crash interrupted before it takes another copy', 
   host.close();
 });
 
-test('NodeHost does not take over a copy that has rotted since it came', async () => {
+test('NodeHost does not install a snapshot that was corrupted on disk', async () => {
   const clock = new ManualClock();
   const disk = await interrupted(clock);
   const [name] = disk.list(DIRECTORY).filter((file) => file.endsWith('.db'));
@@ -178,7 +178,7 @@ test('NodeHost does not take over a copy that has rotted since it came', async (
   again.host.close();
 });
 
-test('NodeHost sends nobody away because a configuration fell back', async () => {
+test('NodeHost rejects no peer because of a rolled-back configuration', async () => {
   const clock = new ManualClock();
   const { host, machine } = start(await interrupted(clock), clock);
   machine.takeOver(50);
@@ -200,13 +200,13 @@ test('NodeHost sends nobody away because a configuration fell back', async () =>
     founders: '',
     recovering: [],
   };
-  // `b` lets `d` in and is lost; `c` leads without that, then lets `d` in again, unheard here yet.
+  // `b` adds `d` and fails. `c` overwrites that entry and adds `d` again, not yet seen here.
   const previous = { index: 50, term: 1 };
   hear({ from: 'b', term: 2, previous, entries: [config(51, 2, withD)], commit: 50 });
   const noop: Entry = { index: 51, term: 3, kind: 'noop', data: NO_BYTES };
   hear({ from: 'c', term: 3, previous, entries: [noop], commit: 51 });
   assert.equal(host.admit(hello), null);
-  // What is committed removes it for good.
+  // A committed configuration removes the node permanently.
   const after = { index: 51, term: 3 };
   hear({ from: 'c', term: 3, previous: after, entries: [config(52, 3, withD)], commit: 52 });
   const without = config(53, 3, encodeConfig(CONFIG));
@@ -217,7 +217,7 @@ test('NodeHost sends nobody away because a configuration fell back', async () =>
   host.close();
 });
 
-test('NodeHost forgets the first database of a founding that a crash cut off', async () => {
+test('NodeHost discards the first database of an interrupted bootstrap', async () => {
   const clock = new ManualClock();
   const disk = new MemoryDisk();
   const { journal } = openAll(disk, clock);

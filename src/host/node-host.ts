@@ -39,18 +39,16 @@ import { membersIn } from './resident.ts';
 import { Roster } from './roster.ts';
 import { handOver } from './transfers.ts';
 
-/** How long a node that was removed stays connected: all hear of it first. */
+/** How long a removed node stays connected, so that all nodes learn of the removal. */
 const FAREWELL_MS = 1000;
 
 const REFUSAL = /^(wrong-incarnation|wrong-version|not-member|wrong-cluster): (.*)$/s;
 
-/**
- * One process as a member of a cluster: finds its way in, takes part in its groups, lets others in.
- */
+/** Runs one cluster node: joins or bootstraps the cluster, runs its groups, and admits peers. */
 export class NodeHost implements TransportEvents {
-  /** The groups besides that of the cluster. */
+  /** All groups except the cluster group. */
   readonly groups: Groups;
-  /** What the groups that are chains need besides. */
+  /** Layouts, leases and coordination for the groups that use chain replication. */
   readonly chains: Chains;
   /** Requests about the cluster: join and remove. */
   readonly requests: ClusterRequests;
@@ -69,11 +67,11 @@ export class NodeHost implements TransportEvents {
   #peerAddress: Address = '';
   #entrance: Entrance | null = null;
   #refusesWrites = false;
-  /** It was in no cluster when it started. */
+  /** Whether this node started without belonging to a cluster. */
   #isNew = false;
-  /** The first database, when this node has just founded it with data. */
+  /** The log of the first database, if this node just created it with initial data. */
   #first: RestoredGroup | null = null;
-  /** What waits for the first entry of the cluster. */
+  /** Callbacks waiting for the first cluster configuration. */
   readonly #unconfigured: (() => void)[] = [];
   #stopped = false;
 
@@ -121,44 +119,44 @@ export class NodeHost implements TransportEvents {
     return this.#awake.get(CLUSTER_GROUP)?.replica.isLeader === true;
   }
 
-  /** Calls `done` as soon as this node knows who founded the cluster, or that it is too late. */
+  /** Calls `done` as soon as this node has a cluster configuration. */
   whenConfigured(done: () => void): void {
     if (this.config.members.length > 0) done();
     else this.#unconfigured.push(done);
   }
 
-  /** Who founded the cluster; nobody when that is too long ago, and every first group has a log. */
+  /** The cluster's initial members; empty once the first log entry has been compacted. */
   get founders(): readonly Member[] {
     return this.#awake.get(CLUSTER_GROUP)?.replica.raft.configAt(1)?.members ?? [];
   }
 
-  /** Whether others have taken this node out of the cluster. */
+  /** Whether this node was removed from the cluster. */
   get wasRemoved(): boolean {
     return this.#newRoster().isOut;
   }
 
-  /** Who belongs to the cluster; nobody before this node does. */
+  /** The cluster configuration; empty until this node has joined. */
   get config(): Config {
     return this.#awake.get(CLUSTER_GROUP)?.replica.raft.config ?? EMPTY_CONFIG;
   }
 
   /**
-   * Starts to take part, or to look for a cluster to take part in. The transport has started, and
-   * other nodes reach it at `peerAddress`. False: other nodes have to let it in first, or to found
-   * a cluster with it, or the data that the cluster begins with has to arrive.
+   * Resumes membership, or starts joining or bootstrapping a cluster. The transport must already be
+   * reachable at `peerAddress`. Returns false if the node must first wait for other nodes or for
+   * the cluster's initial data.
    */
   start(peerAddress: Address): boolean {
     this.#peerAddress = peerAddress;
     const restored = this.#ports.restored(CLUSTER_GROUP);
     this.#ports.transport.setHello(this.#hello());
     if (restored !== null && membersIn(restored).length > 0) {
-      // A crash between the founding write and this: nobody has heard of the cluster yet.
+      // The node crashed during bootstrap, before it stored or announced a cluster id.
       if (this.#cluster === null) this.#belongTo(this.#newCluster());
       this.#enter(restored);
       return true;
     }
     if (this.#cluster !== null) {
-      // Let in before, but nothing of the log had arrived: others bring it.
+      // The node joined earlier but has no log yet. The leader will send it.
       this.#enter(restored);
       return true;
     }
@@ -169,7 +167,7 @@ export class NodeHost implements TransportEvents {
     return this.#contacts.way.isAlone && this.#options.initialData === null;
   }
 
-  /** Other nodes are there from now on, as something outside of the cluster has found. */
+  /** Replaces the join settings, for example with addresses from service discovery. */
   turnTo(way: WayIn): void {
     if (this.#stopped) return;
     const { founders } = this.#contacts.way;
@@ -180,7 +178,7 @@ export class NodeHost implements TransportEvents {
     this.#connect();
   }
 
-  /** Removes what a founding left that did not come to its end: nobody has heard of it. */
+  /** Removes the leftovers of an interrupted bootstrap, which no other node has seen. */
   #forgetFirst(): void {
     const { journal, snapshots } = this.#ports;
     this.#isNew = true;
@@ -188,7 +186,7 @@ export class NodeHost implements TransportEvents {
     snapshots.forget(FIRST_GROUP);
   }
 
-  /** Founds a group of `groups` on the state that `write` makes a copy of. */
+  /** Initializes a registered group from the database copy that `write` produces. */
   async found(group: GroupId, write: WriteCopy): Promise<void> {
     const { snapshots, journal } = this.#ports;
     const first = await foundingWriteOnCopy(group, foundersIn(this.config), snapshots, write);
@@ -199,19 +197,19 @@ export class NodeHost implements TransportEvents {
     this.groups.founded(group, foundedGroup(first));
   }
 
-  /** Takes or refuses new writes in every group (a full disk). */
+  /** Sets whether all groups reject new writes because the disk is full. */
   refuseWrites(refuse: boolean): void {
     this.#refusesWrites = refuse;
     for (const { replica } of this.#awake.values()) replica.refuseWrites(refuse);
   }
 
-  /** Hands leadership over if there is somebody to take it; `done` when it happened or cannot. */
+  /** Leaves chains and transfers leadership where possible, then calls `done`. */
   handOver(timeoutMs: number, done: () => void): void {
     const replicas = [...this.#awake.values()].map(({ replica }) => replica);
     this.chains.leave(() => handOver(replicas, { clock: this.#ports.clock, timeoutMs }, done));
   }
 
-  /** Stops taking part. The ports are closed by their owner. */
+  /** Stops all groups and timers. The caller closes the ports. */
   close(): void {
     this.#stopped = true;
     this.#entrance?.stop();
@@ -254,12 +252,12 @@ export class NodeHost implements TransportEvents {
   }
 
   onRefused(address: Address, reason: string): void {
-    this.#ports.logger.error?.('Another node refuses this one', { address, reason });
+    this.#ports.logger.error?.('A peer rejected this node', { address, reason });
     const [, code, text = ''] = REFUSAL.exec(reason) ?? [];
     if (code === undefined) return;
     if (code === 'not-member') this.#roster.onRefused();
-    // One node of another cluster in the list of addresses is a mistake, unless this node is alone;
-    // being unknown to our own cluster, or running another protocol, is the end.
+    // A peer from another cluster is only a wrong join address, unless this node has no other
+    // members. All other refusals are fatal.
     const isEnd = code !== 'wrong-cluster' || this.config.members.length <= 1;
     if (isEnd) this.fail(new QuorliteError(code as ErrorCode, text));
   }
@@ -319,7 +317,7 @@ export class NodeHost implements TransportEvents {
         },
         adopt: (cluster, members) => {
           this.#belongTo(cluster);
-          logger.info?.('Let into the cluster', { cluster });
+          logger.info?.('Joined the cluster', { cluster });
           this.#contacts.meet(members);
           this.#enter(null);
         },
@@ -354,7 +352,7 @@ export class NodeHost implements TransportEvents {
     this.#bootstrap(foundingWriteOfOne(this.self, members));
   }
 
-  /** Makes a cluster: its first entry is durable before anybody hears of it. */
+  /** Creates a cluster. Its first entry is made durable before other nodes learn of it. */
   #bootstrap(write: Write): void {
     const { journal, logger } = this.#ports;
     journal.append(CLUSTER_GROUP, write, () => {
@@ -453,7 +451,7 @@ export class NodeHost implements TransportEvents {
     return opened;
   }
 
-  /** Addresses may have changed while nobody led. */
+  /** Refreshes member addresses, which may have changed while there was no leader. */
   #onLeader({ membership }: Group, leader: NodeId | null): void {
     for (const hello of [this.self, ...this.#ports.transport.connected()])
       membership.onHello(hello);
@@ -461,7 +459,7 @@ export class NodeHost implements TransportEvents {
     if (leader !== null && this.#contacts.onLeader()) this.#connect();
   }
 
-  /** Every group has the members of the cluster, but gives up first who is to leave it. */
+  /** Applies the cluster's members, except the leaving ones, to every group. */
   #onMembers(): void {
     const { members } = this.#newRoster();
     this.groups.follow(members.filter(({ role }) => role !== 'leaving'));
@@ -482,7 +480,7 @@ export class NodeHost implements TransportEvents {
     this.#contacts.connect([...this.config.members, ...this.#newRoster().all]);
   }
 
-  /** The node cannot go on: it takes no part any more, not even by heartbeats. */
+  /** Stops the node, including its heartbeats, after a fatal error. */
   fail(error: Error): void {
     if (this.#stopped) return;
     this.close();

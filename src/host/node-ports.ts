@@ -18,10 +18,10 @@ import type { Participation } from './participation.ts';
 /** The group whose members are those of the cluster. Its database is the catalog. */
 export const CLUSTER_GROUP: GroupId = 0;
 
-/** The group of the first database: who founds a cluster founds it, too. */
+/** The group of the first database, which is created together with the cluster. */
 export const FIRST_GROUP: GroupId = 1;
 
-/** A group's log as the journal gave it back. */
+/** A group's log as recovered from the journal. */
 export interface RestoredGroup {
   readonly hardState: HardState;
   readonly mark: SnapshotMark | null;
@@ -35,14 +35,14 @@ export interface RestoredGroup {
 export interface NodeJournal {
   append(group: GroupId, write: Write, done: () => void): void;
   flush(): void;
-  /** Remembers over restarts that acknowledged entries may be missing, or no longer are. */
+  /** Records durably that acknowledged entries may be missing; `healed` clears this. */
   damaged(group: GroupId, reason: string, done: () => void): void;
   healed(group: GroupId, done: () => void): void;
-  /** The group begins anew. */
+  /** Discards the group's log. */
   forget(group: GroupId, done: () => void): void;
 }
 
-/** The effects a node stands on; the simulator brings its own. */
+/** The I/O dependencies of a node. The simulator supplies its own implementations. */
 export interface NodePorts {
   readonly clock: Clock;
   readonly random: Random;
@@ -53,7 +53,7 @@ export interface NodePorts {
   /** The log of a group as the journal had it at the start; null when there was none. */
   restored(group: GroupId): RestoredGroup | null;
   openMachine(group: GroupId, done: (error: Error | null, machine: Machine | null) => void): void;
-  /** `done` once its files can be opened again. */
+  /** Closes a state machine; calls `done` once its files can be reopened. */
   closeMachine(machine: Machine, done: () => void): void;
   /** Removes a group that is not in memory from the disk. */
   removeGroup(group: GroupId): void;
@@ -62,7 +62,7 @@ export interface NodePorts {
   readonly rememberCluster: (cluster: ClusterId) => void;
 }
 
-/** What a node is, and how it should behave. */
+/** The identity and settings of a node. */
 export interface NodeHostOptions extends Participation {
   readonly id: NodeId;
   readonly incarnation: Incarnation;
@@ -71,19 +71,19 @@ export interface NodeHostOptions extends Participation {
   readonly entryFormat: number;
   readonly clientAddress: Address;
   readonly way: WayIn;
-  /** Null: the first database of a new cluster begins empty. */
+  /** Initial content for a new cluster's first database; null for an empty database. */
   readonly initialData: InitialData | null;
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
   readonly compactBytes: number;
-  /** Null: the usual. */
+  /** When to make the state durable; null for the default. */
   readonly persist: PersistOptions | null;
   readonly trailingBytes: number;
   /** Leaders may answer reads by lease; off unless the operator trusts the clocks. */
   readonly leases: boolean;
-  /** Bytes of one piece of a snapshot on its way. */
+  /** Chunk size for snapshot transfers, in bytes. */
   readonly snapshotPieceBytes: number;
-  /** How long nobody uses a group before it leaves the memory. */
+  /** Idle time after which a group is unloaded from memory. */
   readonly sleepAfterMs: number;
 }
 
@@ -92,13 +92,13 @@ export function isWitness({ role }: Pick<Member, 'role'>, group: GroupId): boole
   return role === 'witness' && group !== CLUSTER_GROUP;
 }
 
-/** What the node tells its owner. */
+/** Events that the node reports to its owner. */
 export interface NodeHostEvents {
-  /** The node is a member of a cluster; `group` is that of the cluster. */
+  /** Called once the node is a cluster member; `group` is the cluster group. */
   onEntered(group: Group): void;
-  /** Clients can use one of `groups` from now on, or not any more. */
+  /** Called when a group becomes available to clients; `onAsleep` is the reverse. */
   onAwake(group: Group): void;
   onAsleep(group: GroupId): void;
-  /** The node cannot go on; it has stopped taking part. */
+  /** Called when the node has stopped because of a fatal error. */
   onStopped(error: Error): void;
 }

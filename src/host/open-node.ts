@@ -35,16 +35,16 @@ const HAND_OVER_MS = 2000;
 /** Large enough to be cheap, small enough not to hold up the connection. */
 const SNAPSHOT_PIECE_BYTES = 1024 * 1024;
 
-/** What the product does not let the operator choose. */
+/** Fixed settings that operators cannot change. */
 const CHOICES = {
   leases: false,
   snapshotPieceBytes: SNAPSHOT_PIECE_BYTES,
 } as const;
 
-/** The name of a node that no other can reach, unless it is given one. */
+/** The default id of a node that has no peer address. */
 const LONELY_ID = 'local';
 
-/** How a process becomes a node. */
+/** Options of `openNode`. */
 export interface OpenNodeOptions extends Participation {
   readonly directory: string;
   readonly id: NodeId | null;
@@ -53,18 +53,18 @@ export interface OpenNodeOptions extends Participation {
   readonly clientAddress: Address;
   readonly join: readonly Address[];
   readonly bootstrapExpect: number;
-  /** Where the others are is told later, by `turnTo` of the host. */
+  /** Whether the join addresses are supplied later, by service discovery. */
   readonly isGuided: boolean;
   readonly initialData: InitialData | null;
   readonly clusterSecret: string | null;
   readonly peerTls: PeerTls | null;
-  /** Missing: `tcp`. */
+  /** The transport between nodes. Default: `tcp`. */
   readonly transport?: TransportName | TransportFactory;
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
   readonly sleepAfterMs: number;
   readonly compactBytes: number;
-  /** Null: the usual. */
+  /** When to make the state durable; null for the default. */
   readonly persist: PersistOptions | null;
   readonly trailingBytes: number;
   readonly syncDelayMs: number;
@@ -72,7 +72,7 @@ export interface OpenNodeOptions extends Participation {
   readonly version: string;
   /** The newest format of log entries that the machine understands. */
   readonly entryFormat: number;
-  /** Opens the database of a group in `directory`, which is there. */
+  /** Opens the database of a group. Its directory already exists. */
   readonly openMachine: (group: GroupId, place: MachinePlace) => Promise<Machine>;
   readonly events: NodeHostEvents;
   readonly ports?: Partial<SystemPorts>;
@@ -82,21 +82,21 @@ export interface OpenNodeOptions extends Participation {
 export interface SystemPorts {
   readonly clock: Clock;
   readonly random: Random;
-  /** Its owner ensures that only one node uses a directory: no lock is taken. */
+  /** With a custom disk no lock is taken; the caller must ensure one node per directory. */
   readonly disk: Disk;
   readonly transport: TransportFactory;
 }
 
-/** Where the database of a group is. */
+/** The location and dependencies of a group's database. */
 export interface MachinePlace {
   readonly directory: string;
-  /** This process has closed it before. */
+  /** Whether this process closed the database earlier, so it needs no crash recovery. */
   readonly isSettled: boolean;
   readonly disk: Disk;
   readonly clock: Clock;
 }
 
-/** A process as a node: the effects of the real world, and what was made of them. */
+/** An open node with its storage, transport and other system resources. */
 export interface OpenedNode {
   readonly host: NodeHost;
   readonly calls: Calls;
@@ -108,14 +108,14 @@ export interface OpenedNode {
   readonly space: SpaceWatch;
   /** Groups that have files on this node, whether it takes part in them or not. */
   groupsStored(): readonly GroupId[];
-  /** @throws {QuorliteError} `disk-full` when a file of so many bytes leaves too little */
+  /** @throws {QuorliteError} `disk-full` if writing `bytes` would leave too little free space */
   keepRoom(bytes: number): void;
-  /** Starts to take part; `onEntered` follows. False: not before other nodes are there. */
+  /** Starts the node; `onEntered` follows. Returns false if it must wait for other nodes. */
   start(): boolean;
   /**
-   * Leaves the cluster, unless this node is all that is left of it. Others take over what it leads,
-   * and no database needs it any more. `stop` must follow; the next start is that of a new node.
-   * Gives null, or `code: message`: it is still a member, or may be.
+   * Removes this node from the cluster and all databases, unless it is the only member. Call `stop`
+   * afterwards; the node then restarts as a new node. Returns null on success, or `code: message`
+   * if the node may still be a member.
    */
   leaveCluster(): Promise<string | null>;
   stop(): Promise<void>;
@@ -172,7 +172,7 @@ async function open(options: OpenNodeOptions, undo: Undo): Promise<OpenedNode> {
     },
     options.events,
   );
-  // The disk may have been full before there was anybody to tell.
+  // The disk may have been found full before the host existed.
   host.refuseWrites(space.low);
   late.host = host;
   undo.defer(() => host.close());
@@ -210,13 +210,13 @@ function makeMachines(
   });
 }
 
-/** What exists only once the node is put together, and what may go wrong before. */
+/** Holds the host once it is created, and any fatal error that occurred earlier. */
 interface Late {
   host: NodeHost | null;
   failure: Error | null;
 }
 
-/** The disk failed: a node that runs stops, one that is being opened is not opened. */
+/** Handles a disk failure: stops a running node, or makes `openNode` fail. */
 function failLate(late: Late, error: Error): void {
   if (late.host === null) late.failure ??= error;
   else late.host.fail(error);
@@ -265,7 +265,7 @@ function identityOf({ directory }: NodeStorage): Pick<Hello, 'id' | 'incarnation
   return { id: node, incarnation, cluster };
 }
 
-/** A node that is a member, or was let in once, founds nothing: its options may be old. */
+/** Returns the join settings. An existing member ignores its bootstrap options. */
 function wayInOf(options: OpenNodeOptions, storage: NodeStorage): WayIn {
   keepRole(options, storage);
   const { join, bootstrapExpect: expect, isGuided } = options;
@@ -274,16 +274,16 @@ function wayInOf(options: OpenNodeOptions, storage: NodeStorage): WayIn {
   const self = ownAddress(options);
   const way = wayIn({ self, join, expect });
   const { rejoin } = storage.directory;
-  // The first node of a cluster founded it alone. After it has left, it must not found another one.
+  // A node that bootstrapped alone and later left must rejoin, not create a second cluster.
   const isAlone = way.isAlone || way.founders === self;
   if (isAlone && rejoin.length > 0) return { ...NO_WAY, join: rejoin };
   if (!way.isAlone || options.role !== 'witness') return way;
   const text = 'it has no data. Give it addresses of other nodes to join';
-  throw new QuorliteError('configuration', `Cannot found a cluster as witness: ${text}`);
+  throw new QuorliteError('configuration', `Cannot create a cluster as witness: ${text}`);
 }
 
 /**
- * Others count on the data of a node, or do not.
+ * Checks the role against the stored one: peers rely on whether this node stores data.
  *
  * @throws {QuorliteError} `configuration` when it would become a witness, or cease to be one
  */
@@ -299,7 +299,7 @@ function keepRole({ role }: OpenNodeOptions, storage: NodeStorage): void {
   );
 }
 
-/** What other nodes are told, as far as it is known before the port is bound. */
+/** Returns the advertised peer address, as far as it is known before the port is bound. */
 function ownAddress({ peerAdvertise, peerAddress }: OpenNodeOptions): Address {
   return peerAdvertise ?? peerAddress ?? '';
 }
@@ -309,7 +309,7 @@ function rememberCluster({ directory, journal }: NodeStorage, cluster: ClusterId
   journal.setCluster(cluster);
 }
 
-/** In this order: while the directory is there, somebody will try again. */
+/** Deletes the directory last: while it exists, an interrupted removal is retried. */
 function removeGroup({ directory, journal }: NodeStorage, store: SnapshotStore, group: GroupId) {
   journal.forget(group, () => {
     store.forget(group);
@@ -323,7 +323,7 @@ function openDisk(syncDelayMs: number): Disk {
   return syncDelayMs > 0 ? new DelayedDisk(disk, syncDelayMs) : disk;
 }
 
-/** Takes the data directory for this process and recovers it. */
+/** Locks the data directory and recovers it. */
 function openLockedStorage(
   options: OpenNodeOptions,
   parts: {
@@ -382,7 +382,7 @@ async function makeTransport(
       zone,
       version,
       entryFormat,
-      // Others may connect before this node looks around, and are told once.
+      // Must be set now: peers may connect before the host starts, and get only one handshake.
       founders: parts.founders,
       recovering: [],
       peerAddress: ownAddress(options),

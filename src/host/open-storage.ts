@@ -13,24 +13,24 @@ import type { RestoredGroup } from './node-ports.ts';
 export interface StorageOptions {
   readonly disk: Disk;
   readonly path: string;
-  /** Null: the one the directory has, else `defaultId`. */
+  /** The node id. If null, the id stored in the directory is used, or else `defaultId`. */
   readonly id: NodeId | null;
   readonly defaultId: NodeId;
   readonly version: string;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** The simulator writes small segments and never syncs on the thread. */
+  /** Overrides of journal settings, such as the simulator's small segments. */
   readonly journal: Partial<typeof JOURNAL_DEFAULTS>;
   readonly onFatal: (error: QuorliteError) => void;
   readonly onSpace: (low: boolean) => void;
 }
 
-/** What a node remembers. */
+/** The persistent state of a node. */
 export interface NodeStorage {
   readonly directory: DataDirectory;
   readonly journal: Journal;
-  /** Groups that had a log when it was opened. */
+  /** The groups that had a log when the storage was opened. */
   readonly groups: readonly GroupId[];
   /** The log of a group; null when there is none. */
   restored(group: GroupId): RestoredGroup | null;

@@ -2,23 +2,23 @@ import type { Role } from '../base/role.ts';
 import type { Joining } from './join.ts';
 import type { ReapLimits } from './reaper.ts';
 
-/** Whether a node may join that is no member; `done` gets null, or `code: message`. */
+/** Authorizes a new node's join request. Calls `done` with null (allowed) or `code: message`. */
 export type JoinGuard = (joining: Joining, done: (refusal: string | null) => void) => void;
 
-/** How a node takes part in its cluster, and lets others take part. */
+/** A node's role, and its settings for joining, admitting and removing members. */
 export interface Participation {
   readonly role: Role;
-  /** What fails together with this node, such as a rack or a region; empty: not known. */
+  /** The node's failure domain, such as a rack or a region; empty if unknown. */
   readonly zone: string;
-  /** In whose name it joins, as `user:password`; null: nobody's. */
+  /** Credentials for the join request, as `user:password`; null for none. */
   readonly joinAs: string | null;
-  /** How long it looks for a cluster; null: as long as it takes. */
+  /** How long to keep trying to join; null for no limit. */
   readonly joinTimeoutMs: number | null;
   readonly mayJoin: JoinGuard;
   readonly reapAfterMs: ReapLimits;
 }
 
-/** A voter that lets everybody in who reaches it, and removes nobody. */
+/** The defaults: a voter that accepts all join requests and never removes unreachable nodes. */
 export const PLAIN_PARTICIPATION: Participation = {
   role: 'voter',
   zone: '',

@@ -9,7 +9,7 @@ import { reconcile } from './make-replica.ts';
 import { CLUSTER_GROUP } from './node-ports.ts';
 import type { NodeStorage } from './open-storage.ts';
 
-/** A data directory that is open without a node. */
+/** The opened data directory of a stopped node. */
 export interface StoredNode {
   readonly storage: NodeStorage;
   readonly snapshots: SnapshotStore;

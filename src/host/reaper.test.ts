@@ -10,7 +10,7 @@ import { Reaper } from './reaper.ts';
 
 const LIMIT_MS = 60_000;
 
-/** A reaper on `a`, which leads `b` and `c`, and whom it removes. */
+/** Creates a reaper on `a`, the leader of `b` and `c`, and records its removals. */
 function setup() {
   const clock = new ManualClock();
   const away = new Set<NodeId>();
@@ -39,7 +39,7 @@ function setup() {
   return { clock, away, removed, ends, state, reaper };
 }
 
-test('Reaper removes who is out of reach for too long, one after the other', () => {
+test('Reaper removes members that stay unreachable, one at a time', () => {
   const { clock, away, removed, ends, reaper } = setup();
   away.add('b').add('c');
   clock.advance(LIMIT_MS);

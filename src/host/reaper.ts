@@ -6,27 +6,27 @@ import type { Absence } from './absence.ts';
 
 const LOOK_MS = 1000;
 
-/** Time for one removal. */
+/** Timeout for removing one member. */
 const REMOVAL_MS = 10_000;
 
-/** How long members are out of reach before a leader removes them; null: they stay. */
+/** How long a member may be unreachable before the leader removes it; null for no limit. */
 export interface ReapLimits {
   readonly voters: number | null;
   readonly replicas: number | null;
 }
 
-/** What the reaper needs of its node. */
+/** The settings and dependencies of `Reaper`. */
 export interface ReaperOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly absence: Absence;
   readonly limits: ReapLimits;
-  /** Who belongs to the cluster, while this node leads it; else null. */
+  /** Returns the cluster configuration if this node is the leader, otherwise null. */
   readonly led: () => Config | null;
   readonly remove: (id: NodeId, timeoutMs: number, done: (error: string | null) => void) => void;
 }
 
-/** Removes members that are out of reach for too long, one after the other. */
+/** Removes members that have been unreachable for too long, one at a time. */
 export class Reaper {
   readonly #options: ReaperOptions;
   #timer: Timer | null = null;
@@ -50,7 +50,7 @@ export class Reaper {
     });
   }
 
-  /** Asks about every member at every look, or its absence would begin anew. */
+  /** Returns the members to remove. Polls all members, because `Absence` resets otherwise. */
   #due(): readonly Member[] {
     const { absence, limits, led } = this.#options;
     const config = led();

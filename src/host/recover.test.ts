@@ -49,7 +49,7 @@ function openDisk(disk: MemoryDisk): StoredNode & { readonly failed: Promise<nev
   };
 }
 
-/** Makes a cluster of the node on `disk`, whose databases have applied so much. */
+/** Recovers the node on `disk` as a single-node cluster, with databases at index `applied`. */
 async function recover(disk: MemoryDisk, applied = 0): Promise<void> {
   const stored = openDisk(disk);
   const { storage, failed } = stored;
@@ -130,12 +130,12 @@ test('makeClusterAlone() can be interrupted at any call to the disk, and done ag
       }
     }
   }
-  // That of the cluster's group is written last, and may be missing alone.
+  // The cluster group's configuration is written last, so it may be the only one missing.
   seen.delete('new abc a');
   assert.deepEqual([...seen].sort(), ['new a a', 'new abc abc', 'old abc abc']);
 });
 
-test('makeClusterAlone() goes on from a state that outlived the log', async () => {
+test('makeClusterAlone() continues from a state that is ahead of the log', async () => {
   const disk = diskOfMember();
   const { damage, last } = examineGroup(SECOND, 30, openDisk(disk));
   assert.match(damage ?? '', /the log ends at entry 20, the database at 30/);
@@ -170,7 +170,7 @@ test('makeClusterAlone() ends recovery, and does not touch an unusable group', a
   assert.deepEqual([votersOf(after, CLUSTER_GROUP), votersOf(after, SECOND)], ['a', 'abc']);
 });
 
-test('a node that was made a cluster leads, takes new members, and refuses old ones', async () => {
+test('a recovered node becomes leader, accepts new members and rejects old ones', async () => {
   const cluster = new TestCluster();
   const { members } = cluster.leaderOf(CLUSTER_GROUP).replica(CLUSTER_GROUP).raft.config;
   const leader = cluster.openSecond('a');

@@ -11,7 +11,7 @@ import type { StoredNode } from './read-catalog.ts';
 import { membersIn } from './resident.ts';
 import { endOf } from './sleep.ts';
 
-/** What a node has of a group. */
+/** The state of a group as found on a node's disk. */
 export interface KeptGroup {
   readonly group: GroupId;
   /** Its last entry; index 0 when there is none. */
@@ -22,7 +22,7 @@ export interface KeptGroup {
   readonly isUnusable: boolean;
 }
 
-/** Looks what there is of a group whose state on disk is that of entry `applied`. */
+/** Inspects the stored log of a group whose database is at index `applied`. */
 export function examineGroup(
   group: GroupId,
   applied: Index,
@@ -44,12 +44,11 @@ export function examineGroup(
 }
 
 /**
- * Makes a cluster of this node alone out of what it has, durably. All entries of its logs are kept
- * and committed: each may have been acknowledged.
+ * Durably turns this node into a single-node cluster. All log entries are kept and committed,
+ * because any of them may have been acknowledged.
  *
- * The node leaves its old cluster first, so no member of that ever meets the new configurations.
- * That of the cluster's group comes last: a node that was killed before has no leader, and the next
- * call does all of it again.
+ * The cluster id changes first, so old members never see the new configurations. The cluster group
+ * is written last: after an interruption the node has no leader, and the call can be repeated.
  */
 export async function makeClusterAlone(
   storage: NodeStorage,
@@ -74,7 +73,7 @@ export async function makeClusterAlone(
   return cluster;
 }
 
-/** This node as the cluster knows it; its addresses are told anew whenever it leads. */
+/** Returns this node's member record. Its addresses are refreshed when it becomes leader. */
 function memberOf(storage: NodeStorage): Member {
   const { node: id, incarnation } = storage.directory;
   const members = membersIn(storage.restored(CLUSTER_GROUP));
@@ -84,7 +83,7 @@ function memberOf(storage: NodeStorage): Member {
   return self.role === 'witness' ? { ...self, role: 'voter' } : self;
 }
 
-/** A configuration after the last entry, and, once that is written, that it is committed. */
+/** Returns two writes: one appends a single-node configuration, the next commits it. */
 function writesFor({ group, last }: KeptGroup, storage: NodeStorage, self: Member): Write[] {
   const log = storage.restored(group);
   const config = { ...EMPTY_CONFIG, voters: [self.id], members: [self] };
@@ -94,7 +93,7 @@ function writesFor({ group, last }: KeptGroup, storage: NodeStorage, self: Membe
   return [
     {
       ...write,
-      // The state outlived the log, which goes on from there.
+      // If the database is ahead of the log, restart the log at the database's index.
       installed: last.index > endOf(log).index ? { ...last, config } : null,
       entries: [{ index, term, kind: 'config', data: encodeConfig(config) }],
       commit: last.index,

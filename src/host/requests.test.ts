@@ -10,7 +10,7 @@ import type { Membership, MembershipOutcome } from './membership.ts';
 import { PLAIN_PARTICIPATION } from './participation.ts';
 import { ClusterRequests } from './requests.ts';
 
-/** Two nodes of which `a` follows `b`, and `b` whom it is told to. */
+/** Two nodes: `a` considers `b` the leader, and `b` considers `leaderOfB` the leader. */
 function pair(leaderOfB: NodeId) {
   const clock = new ManualClock();
   const handlers = new Map<string, CallHandler>();
@@ -59,16 +59,16 @@ function pair(leaderOfB: NodeId) {
   return { requests: start('a', 'b'), seen };
 }
 
-test('remove() has the leader keep to the time that its client gives it', () => {
+test("remove() passes the client's timeout on to the leader", () => {
   const { requests, seen } = pair('b');
   const told: (string | null)[] = [];
   requests.remove('c', 1000, (error) => told.push(error));
   assert.deepEqual([told, seen.deadlines], [[null], [1000]]);
 });
 
-test('a request is forwarded once, also between nodes that take each other for the leader', () => {
+test('a request is forwarded only once, even if two nodes consider each other the leader', () => {
   const { requests, seen } = pair('a');
   const told: (string | null)[] = [];
   requests.remove('c', 10_000, (error) => told.push(error));
-  assert.deepEqual([told, seen.calls], [['not-leader: This node does not lead'], 1]);
+  assert.deepEqual([told, seen.calls], [['not-leader: This node is not the leader'], 1]);
 });

@@ -11,28 +11,28 @@ import { encodeJoinAnswer, type Fields, joiningIn, parseFields } from './join.ts
 import type { Membership } from './membership.ts';
 import type { JoinGuard } from './participation.ts';
 
-/** A node that is a member, as requests need it. */
+/** The state that a cluster member needs to handle join and remove requests. */
 export interface Inside {
   readonly cluster: ClusterId;
-  /** Of the cluster's group. */
+  /** The replica of the cluster group. */
   readonly replica: Replica;
   readonly membership: Membership;
 }
 
-/** What requests need of their node. */
+/** The node operations that `ClusterRequests` uses. */
 export interface RequestsPort {
-  /** Null while this node is no member itself. */
+  /** Returns the cluster state, or null if this node is not a member yet. */
   inside(): Inside | null;
-  /** Why a node that wants in cannot be let in; null when it can. */
+  /** Returns the reason to reject a joining node, or null to accept it. */
   refusal(member: Member): string | null;
-  /** The same about the user in whose name it asks. */
+  /** Checks the credentials of a join request. */
   readonly mayJoin: JoinGuard;
   schedule(): void;
 }
 
 /**
- * Requests about who belongs to the cluster: join and remove. Any node takes them, from the network
- * or from its own database, and the leader carries them out.
+ * Handles join and remove requests. Any node accepts them, from peers or local clients, and
+ * forwards them to the leader.
  */
 export class ClusterRequests {
   readonly #ports: { readonly calls: Calls; readonly clock: Clock };
@@ -91,7 +91,7 @@ export class ClusterRequests {
       answer(null, encodeJoinAnswer({ cluster, members: membership.config.members }));
     };
     if (membership.isMember(member)) {
-      // A founding member that comes in: perhaps the one a first leader was waiting for.
+      // An initial member has arrived. Its vote may complete the majority for the first election.
       replica.raft.standSoon();
       this.#port.schedule();
       accept();

@@ -11,15 +11,15 @@ import type { RestoredGroup } from './node-ports.ts';
 import { hasCommands } from './sleep.ts';
 import type { Usage } from './usage.ts';
 
-/** A group as the owner of the databases describes it. */
+/** The settings with which a group is registered. */
 export interface GroupPlan {
   readonly group: GroupId;
   /**
-   * The members that found it, the same on each of them; empty when another node has founded it. A
-   * node that is not one of them gets the first entry from them.
+   * The initial members, identical on each of them; empty if another node created the group. All
+   * other nodes receive the first entry through replication.
    */
   readonly founders: readonly Member[];
-  /** It stays in memory while nobody uses it. */
+  /** Whether the group stays in memory when idle. */
   readonly staysAwake: boolean;
 }
 
@@ -34,34 +34,34 @@ export interface Resident {
   open: {
     readonly group: Group;
     readonly machine: LateMachine;
-    /** Nothing is applied before it is used. */
+    /** Whether applying entries is paused until the group is first used. */
     readonly isHeld: boolean;
   } | null;
-  /** Index of the state that this process has closed; null: its files have to be looked at. */
+  /** The durable index when this process closed the database; null if it was never opened. */
   durable: Index | null;
-  /** What came for it before it was awake. */
+  /** Packets that arrived before the group was ready. */
   readonly waiting: { readonly from: NodeId; readonly packet: Packet }[];
-  /** A client of this node needs it. */
+  /** Whether a local client is waiting for the group to wake. */
   isWanted: boolean;
-  /** Its machine is open, or being opened. */
+  /** Whether the state machine is open or being opened. */
   isUsed: boolean;
-  /** Calls can be answered. */
+  /** Whether the group can answer calls from other nodes. */
   isReady: boolean;
-  /** The others are being asked whether it may sleep. */
+  /** Whether the other members are being asked to let the group sleep. */
   isOffered: boolean;
-  /** It is to leave this node. */
+  /** Whether the group is being removed from this node. */
   isRemoved: boolean;
 }
 
-/** Whether there is something that it has not applied, because nobody has used it. */
+/** Whether the group has unapplied commands because its state machine is not open yet. */
 export function isBehind({ open, isUsed }: Resident): boolean {
   const replica = open?.group.replica;
   return !isUsed && replica !== undefined && hasCommands(replica, replica.applied);
 }
 
-/** The entry after which the log begins of a group that is awake. */
+/** Returns the index before the first log entry. The group must be awake. */
 export function logStartOf({ open }: Resident): Index {
-  return must(open, () => 'It is not awake').group.replica.core.first - 1;
+  return must(open, () => 'The group is not awake').group.replica.core.first - 1;
 }
 
 /** The members of a group as far as this node knows them. Those of a chain are in the catalog. */
@@ -83,7 +83,7 @@ export function membersIn(log: RestoredGroup | null): readonly Member[] {
   return config?.members ?? [];
 }
 
-/** Whether they are the same data directories. */
+/** Whether both lists contain the same members, compared by data directory. */
 export function isEqual(left: readonly Member[], right: readonly Member[]): boolean {
   const incarnations = new Set(left.map(({ incarnation }) => incarnation));
   return left.length === right.length && right.every((one) => incarnations.has(one.incarnation));

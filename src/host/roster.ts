@@ -2,14 +2,14 @@ import type { Incarnation } from '../base/ids.ts';
 import type { Config, Member } from '../raft/config.ts';
 
 /**
- * Who belongs to the cluster for good, and who did, as far as this node saw it. What is not
- * committed may fall back: it sends nobody away, nor does its falling back.
+ * Tracks the current and removed cluster members that this node has seen. Uncommitted
+ * configurations are ignored, because they may be rolled back.
  */
 export class Roster {
   readonly #self: Incarnation;
   /** Data directories that a committed configuration removed. */
   readonly removed: Set<Incarnation> = new Set();
-  /** Others have said that this node was removed, which it may have missed. */
+  /** Whether a peer has reported that this node was removed. */
   #isRefused = false;
   #members: readonly Member[] = [];
   #gone: readonly Member[] = [];
@@ -18,12 +18,12 @@ export class Roster {
     this.#self = self;
   }
 
-  /** Those of the settled configuration when it was last looked at. */
+  /** The members of the committed configuration last passed to `note`. */
   get members(): readonly Member[] {
     return this.#members;
   }
 
-  /** The same with those who were removed since the last `forget`: they have to hear of it. */
+  /** The members plus those removed since the last `forget`, which must learn of their removal. */
   get all(): readonly Member[] {
     return [...this.#members, ...this.#gone];
   }
@@ -37,7 +37,7 @@ export class Roster {
     return this.#isRefused || this.removed.has(this.#self);
   }
 
-  /** `settled`: the newest configuration that cannot fall back; null while there is none. */
+  /** Records the latest committed configuration; null if there is none yet. */
   note(settled: Config | null): void {
     if (settled === null) return;
     const before = this.#members;

@@ -8,36 +8,36 @@ import { TOPIC } from '../replica/topics.ts';
 import { needsCare } from './duties.ts';
 import type { RestoredGroup } from './node-ports.ts';
 
-/** How long the others may take to write their state down. */
+/** Timeout for the other members to persist their state. */
 const SETTLE_MS = 10_000;
 
-/** Entries that the state on disk does not cover, such as the first one of each leader. */
+/** Maximum size of the uncompacted log that a sleeping group keeps in memory. */
 const LOG_BYTES_MAX = 16_384;
 
-/** Where a group's log ends on all members that are to sleep. */
+/** A group that is about to sleep, and the position where its log must end on all members. */
 export interface Sleeping {
   readonly group: GroupId;
   readonly at: Position;
 }
 
-/** What a node answers when a leader wants to let a group sleep. */
+/** A follower's handlers for the leader's requests to put a group to sleep. */
 export interface SleepHandlers {
-  /** Writes the state down; `done` gets the end of the log when the group may sleep, else null. */
+  /** Persists the state. Calls `done` with the log's end, or null if the group cannot sleep. */
   readonly settle: (group: GroupId, done: (at: Position | null) => void) => void;
-  /** Every member has settled there: takes the group out of memory, if it is still so. */
+  /** Unloads the group if it is still idle at the agreed log position. */
   readonly sleep: (sleeping: Sleeping) => void;
 }
 
 /**
- * How the members of a group fall asleep together. The leader asks each whether it has everything
- * durably and nobody uses the group there. When all say yes it tells them to sleep, and sleeps. A
- * member that misses this finds no leader, and wakes the others.
+ * The protocol that puts a group to sleep on all members together. The leader asks each member
+ * whether it has stored all entries and is idle. If all agree, it tells them to sleep and sleeps
+ * too. A member that misses the message starts an election, which wakes the others.
  */
 export class SleepAgreement {
   readonly #calls: Calls;
   readonly #channel: GroupId;
 
-  /** `channel`: the group whose calls these are; it never sleeps itself. */
+  /** `channel` is the group that carries these calls. It never sleeps. */
   constructor(calls: Calls, channel: GroupId, handlers: SleepHandlers) {
     this.#calls = calls;
     this.#channel = channel;
@@ -51,7 +51,7 @@ export class SleepAgreement {
     });
   }
 
-  /** Asks `members`; `done` gets whether all agree. */
+  /** Asks `members` whether the group may sleep; calls `done` with true if all agree. */
   offer(members: readonly NodeId[], sleeping: Sleeping, done: (agreed: boolean) => void): void {
     let missing = members.length;
     let agreed = true;
@@ -64,7 +64,7 @@ export class SleepAgreement {
     }
   }
 
-  /** Tells `members`, who have agreed. */
+  /** Tells `members` to put the group to sleep, after all have agreed. */
   tell(members: readonly NodeId[], sleeping: Sleeping): void {
     for (const member of members) this.#call(member, TOPIC.sleep, sleeping, () => {});
   }
@@ -84,8 +84,8 @@ export function hasCommands({ raft }: Replica, after: Index): boolean {
 }
 
 /**
- * Where the log of a group ends that could sleep now; null when it cannot. `hasMachine`: otherwise
- * there is nothing to apply.
+ * Returns the end of the log if the group can sleep now, otherwise null. The applied index is
+ * checked only if the state machine is open (`hasMachine`).
  */
 export function restingPlace(replica: Replica, hasMachine: boolean): Position | null {
   const { raft } = replica;
@@ -105,14 +105,14 @@ export function logOf({ raft }: Replica): RestoredGroup {
   const start = first - 1;
   const config = raft.configAt(start);
   const mark = config === null ? null : { index: start, term: raft.term(start) ?? 0, config };
-  // The core's memory goes with it.
+  // Copy the data, so that the core's buffers can be freed.
   const entries = raft
     .entries(start, last)
     .map((entry) => ({ ...entry, data: entry.data.slice() }));
   return { hardState: { term, vote }, mark, entries, commit, recovering: null };
 }
 
-/** Where a log ends. */
+/** Returns the last index and term of a log. */
 export function endOf(log: RestoredGroup | null): Position {
   const { index, term } = log?.entries.at(-1) ?? log?.mark ?? { index: 0, term: 0 };
   return { index, term };
@@ -121,7 +121,7 @@ export function endOf(log: RestoredGroup | null): Position {
 function onSettle(body: Uint8Array, { settle }: SleepHandlers, answer: Answer): void {
   const asked = decode(body);
   if (asked === null) {
-    answer('invalid-request: Malformed question', NO_BYTES);
+    answer('invalid-request: Malformed sleep request', NO_BYTES);
     return;
   }
   settle(asked.group, (at) => {

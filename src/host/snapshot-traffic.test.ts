@@ -23,19 +23,19 @@ const DIRECTORY = '/data/snapshots';
 const STATE = new Uint8Array(2_500_000).fill(1);
 const MARK: SnapshotMark = { index: 7, term: 2, config: EMPTY_CONFIG };
 
-/** One node, with a replica and a machine that only say what the test makes them say. */
+/** One node with a stub replica and a stub state machine. */
 class Fixture {
   readonly clock = new ManualClock();
   readonly disk: MemoryDisk = new MemoryDisk({ later: (run) => this.clock.defer(run) });
   readonly store = this.open();
   readonly #handlers = new Map<number, CallHandler>();
   readonly fatal: string[] = [];
-  /** How often the machine was asked for a copy, and what it says instead of giving one. */
+  /** The number of snapshots requested from the state machine. */
   copies = 0;
   failure: string | null = null;
-  /** What other nodes were asked. */
+  /** The requests sent to other nodes. */
   readonly questions: ({ readonly to: string } & Question)[] = [];
-  /** What became of the log and the state, in order. */
+  /** The operations on the log and the state, in order. */
   readonly events: string[] = [];
   readonly replica = {
     group: GROUP,
@@ -119,7 +119,7 @@ class Fixture {
     return answers[0] ?? assert.fail();
   }
 
-  /** Another node sends the whole of a copy. */
+  /** Simulates receiving a complete snapshot. */
   receive(index: number): string {
     const hash = createHash('sha256').update(STATE).digest('hex');
     const piece = { mark: { ...MARK, index }, hash, size: STATE.length, offset: 0, bytes: STATE };
@@ -139,7 +139,7 @@ class Fixture {
   }
 }
 
-test('send() takes a copy, sends all of it, and keeps the log that leads on from it', () => {
+test('send() creates a snapshot, sends all of it, and pins the log after it', () => {
   const fixture = new Fixture();
   const { clock, events, questions, traffic } = fixture;
   traffic.send({ to: 'c', minimum: MARK });
@@ -152,7 +152,7 @@ test('send() takes a copy, sends all of it, and keeps the log that leads on from
   assert.deepEqual(events, expected);
 });
 
-test('send() uses a copy that is there while the log leads on from it', () => {
+test('send() reuses a snapshot while there is no gap between it and the log', () => {
   const fixture = new Fixture();
   const { clock, replica, traffic } = fixture;
   traffic.send({ to: 'b', minimum: MARK });
@@ -168,7 +168,7 @@ test('send() uses a copy that is there while the log leads on from it', () => {
   assert.equal(fixture.events.filter((event) => event === 'c true').length, 2);
 });
 
-test('send() tells when there is no copy, and tries again the next time', () => {
+test('send() reports a failed snapshot, and tries again on the next call', () => {
   const fixture = new Fixture();
   const { clock, events, traffic } = fixture;
   fixture.failure = 'the disk is full';
@@ -182,7 +182,7 @@ test('send() tells when there is no copy, and tries again the next time', () => 
   assert.equal(events.at(-1), 'c true');
 });
 
-test('repair() asks the leader for a copy that is not older, until one is here', () => {
+test('repair() keeps asking the leader for a recent enough snapshot until one arrives', () => {
   const fixture = new Fixture();
   const { clock, questions, replica, traffic } = fixture;
   Object.assign(replica, { damaged: true, isLeader: false, leadership: { leader: null } });
@@ -195,7 +195,7 @@ test('repair() asks the leader for a copy that is not older, until one is here',
   const asked = questions[0] ?? assert.fail();
   assert.deepEqual([asked.to, asked.topic, asked.group], ['c', TOPIC.copy, GROUP]);
   assert.equal(new ByteReader(asked.body).u53(), MARK.index);
-  // The log holds all of it, and the state is taken nevertheless.
+  // A repair installs a snapshot even if the log covers it, but not an outdated one.
   assert.equal(fixture.receive(MARK.index - 1), 'refused');
   assert.deepEqual([questions.length, fixture.events], [3, []]);
   assert.equal(fixture.receive(MARK.index), 'installed');
@@ -206,7 +206,7 @@ test('repair() asks the leader for a copy that is not older, until one is here',
   assert.deepEqual(fixture.events, ['replaced'], 'it is not damaged any more');
 });
 
-test('who asks for a copy gets one from a leader that has applied as much', () => {
+test('a leader serves a snapshot request only if it has applied the requested index', () => {
   const fixture = new Fixture();
   const { events, replica } = fixture;
   const ask = (index: number): string | null =>
@@ -220,7 +220,7 @@ test('who asks for a copy gets one from a leader that has applied as much', () =
   assert.equal(events.at(-1), 'b true');
 });
 
-test('an interrupted installation goes on with a copy that was read back, and no other', () => {
+test('an interrupted installation resumes only with a verified snapshot', () => {
   for (const damaged of [false, true]) {
     const fixture = new Fixture();
     const snapshot = fixture.finish();

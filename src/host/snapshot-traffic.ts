@@ -21,16 +21,16 @@ import { decodeAnswer, decodePiece, encodeAnswer, encodePiece } from './snapshot
 /** How often a node whose state is damaged asks the leader for a copy. */
 const ASK_MS = 500;
 
-/** How long a witness may take to begin its log anew. */
+/** Timeout for a witness to reset its log to a snapshot position. */
 const MARK_MS = 5000;
 
-/** For a copy without content. */
+/** The placeholder hash of the empty snapshot sent to a witness. */
 const NO_HASH = '0'.repeat(64);
 
 /** A snapshot, or why there is none. */
 type Provided = { readonly snapshot: Snapshot } | { readonly error: string };
 
-/** Copies of a group's state on their way to and from this node. */
+/** Sends and receives the snapshots of a group. */
 export class SnapshotTraffic {
   readonly #replica: Replica;
   readonly #machine: Machine;
@@ -56,9 +56,9 @@ export class SnapshotTraffic {
     readonly logger: Logger;
     readonly measures: Measures;
     readonly pieceBytes: number;
-    /** This node has no data, and takes none. */
+    /** Whether this node is a witness, which stores no snapshot data. */
     readonly isWitness: boolean;
-    /** The node must stop: the copy that its log begins after is damaged. */
+    /** Called if the snapshot that precedes the log is damaged. The node must stop. */
     readonly onUnusable: (error: QuorliteError) => void;
   }) {
     this.#replica = options.replica;
@@ -83,21 +83,21 @@ export class SnapshotTraffic {
     });
   }
 
-  /** The core says that a follower needs a copy. */
+  /** Sends a snapshot to a follower, as requested by the core. */
   send(request: SnapshotRequest): void {
     const to = this.#replica.core.config.members.find(({ id }) => id === request.to);
     if (to !== undefined && isWitness(to, this.#group)) this.#sendMark(to.id);
     else this.#catchUp.start(request);
   }
 
-  /** Finishes the installation of a copy that a crash interrupted: the log begins after it. */
+  /** Completes a snapshot installation that a crash interrupted. */
   finish(snapshot: Snapshot): void {
     this.#intake.finishing(true);
     this.#replica.hold();
     this.#store.verify(snapshot, (error) => {
       if (this.#closed) return;
       if (error !== null) {
-        // Without it the next start asks for another one.
+        // The snapshot is damaged. After a restart, the node requests a new one.
         this.#onUnusable(error);
         return;
       }
@@ -109,7 +109,7 @@ export class SnapshotTraffic {
     });
   }
 
-  /** The state is damaged: asks for a copy of at least what is applied, until one is here. */
+  /** Keeps requesting a snapshot from the leader while the local state is damaged. */
   repair(): void {
     if (this.#closed || !this.#replica.damaged) return;
     this.#askForCopy();
@@ -128,7 +128,7 @@ export class SnapshotTraffic {
     const start = this.#replica.core.first - 1;
     const mark = must(
       this.#replica.core.markAt(start),
-      () => `The log begins after ${start}, unnamed`,
+      () => `No snapshot mark for the log start ${start}`,
     );
     const body = encodePiece({ mark, hash: NO_HASH, size: 0, offset: 0, bytes: NO_BYTES });
     const question = { group: this.#group, topic: TOPIC.snapshot, body, timeoutMs: MARK_MS };
@@ -138,7 +138,7 @@ export class SnapshotTraffic {
     });
   }
 
-  /** Of at least what is applied, so that nobody reads an older state than before. */
+  /** Requests a snapshot at the applied index or later, so that reads never go back in time. */
   #askForCopy(): void {
     const { leader } = this.#replica.leadership;
     if (leader === null || this.#replica.isLeader) return;
@@ -188,7 +188,7 @@ export class SnapshotTraffic {
     });
   }
 
-  /** A snapshot the log still leads on from: one that is there, or a new one. */
+  /** Provides a snapshot with no gap to the log, reusing the newest one if possible. */
   #provide(minimum: Index, done: (outcome: Provided) => void): void {
     const least = Math.max(minimum, this.#replica.core.first - 1);
     const newest = this.#store.newest(this.#group);
@@ -205,13 +205,13 @@ export class SnapshotTraffic {
 
   #take(): void {
     const local = this.#store.begin(this.#group);
-    // The log must not be cut past the copy before its index is known.
+    // Prevent log compaction until the snapshot's index is known.
     this.#replica.pin('snapshot', this.#replica.core.first - 1);
     this.#machine.snapshot(local.path, (outcome) => {
       const mark = outcome.ok ? this.#replica.core.markAt(outcome.index) : null;
       if (mark === null) {
         this.#store.abandon(local);
-        const reason = outcome.ok ? 'the log no longer knows its last entry' : outcome.reason;
+        const reason = outcome.ok ? 'its last entry is no longer in the log' : outcome.reason;
         this.#taken({ error: reason });
         return;
       }
@@ -242,8 +242,8 @@ export class SnapshotTraffic {
         repairing: () => this.#replica.damaged,
         applied: () => this.#replica.applied,
         tooOld: () => {
-          // The log lost entries that are in the state. The leader, which knows only the log,
-          // would offer the same copy for ever.
+          // The local state is ahead of the log. The leader sees only the log and would keep
+          // offering the same old snapshot.
           this.#askForCopy();
         },
         install: (mark, path, done) => {

@@ -4,27 +4,27 @@ import type { SnapshotMark } from '../raft/effects.ts';
 
 const VERSION = 1;
 
-/** A piece of a snapshot on its way to a follower; an empty piece asks where to begin. */
+/** A snapshot chunk sent to a follower. An empty chunk asks for the offset to start at. */
 export interface SnapshotPiece {
   readonly mark: SnapshotMark;
-  /** SHA-256 of the whole, hexadecimal. */
+  /** SHA-256 of the whole snapshot, in hexadecimal. */
   readonly hash: string;
-  /** Bytes of the whole. */
+  /** Size of the whole snapshot in bytes. */
   readonly size: number;
   readonly offset: number;
   readonly bytes: Uint8Array;
 }
 
-/** What a follower says to a piece. */
+/** A follower's response to a snapshot chunk. */
 export type SnapshotAnswer =
-  /** Go on from here. */
+  /** The sender should continue at `offset`. */
   | { readonly kind: 'continue'; readonly offset: number }
-  /** Everything this snapshot holds is durable there. */
+  /** The follower has durably stored everything that the snapshot covers. */
   | { readonly kind: 'installed' }
-  /** Not wanted, or not usable. */
+  /** The follower rejected the snapshot. */
   | { readonly kind: 'refused'; readonly reason: string };
 
-/** Bytes of a piece. */
+/** Encodes a snapshot chunk. */
 export function encodePiece(piece: SnapshotPiece): Uint8Array {
   return new ByteWriter(piece.bytes.length + 1024)
     .u8(VERSION)
@@ -38,7 +38,7 @@ export function encodePiece(piece: SnapshotPiece): Uint8Array {
     .copy();
 }
 
-/** A piece; null when the bytes are not one. */
+/** Decodes a snapshot chunk. Returns null if it is malformed. */
 export function decodePiece(body: Uint8Array): SnapshotPiece | null {
   const reader = new ByteReader(body);
   if (reader.u8() !== VERSION) return null;
@@ -53,12 +53,12 @@ export function decodePiece(body: Uint8Array): SnapshotPiece | null {
   return { mark: { index, term, config }, hash, size, offset, bytes };
 }
 
-/** Bytes of an answer. */
+/** Encodes the response to a chunk. */
 export function encodeAnswer(answer: SnapshotAnswer): Uint8Array {
   return encodeText(JSON.stringify(answer));
 }
 
-/** An answer; anything unknown reads as a refusal. */
+/** Decodes the response to a chunk. A malformed response counts as a refusal. */
 export function decodeAnswer(body: Uint8Array): SnapshotAnswer {
   try {
     const answer = JSON.parse(decodeText(body)) as Partial<Record<string, unknown>>;
@@ -69,6 +69,6 @@ export function decodeAnswer(body: Uint8Array): SnapshotAnswer {
     if (answer['kind'] === 'installed') return { kind: 'installed' };
     return { kind: 'refused', reason: String(answer['reason']) };
   } catch {
-    return { kind: 'refused', reason: 'the answer cannot be understood' };
+    return { kind: 'refused', reason: 'malformed response' };
   }
 }

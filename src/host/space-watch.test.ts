@@ -25,7 +25,7 @@ function setup(freeMib: number) {
   return { clock, disk, told, errors, watch };
 }
 
-test('SpaceWatch tells when space gets short and when there is some again, once each', () => {
+test('SpaceWatch reports low space and its recovery once each', () => {
   const { clock, disk, told, watch } = setup(100);
   watch.start();
   assert.deepEqual([watch.low, told], [false, []]);
@@ -40,7 +40,7 @@ test('SpaceWatch tells when space gets short and when there is some again, once 
   assert.deepEqual([watch.low, told], [false, [true, false]]);
 });
 
-test('SpaceWatch tells at once when the disk is full at the start', () => {
+test('SpaceWatch immediately reports a disk that is full at startup', () => {
   const { told, watch } = setup(1);
   watch.start();
   assert.deepEqual([watch.low, told], [true, [true]]);
@@ -59,7 +59,7 @@ test('SpaceWatch refuses while either the disk or the journal lacks space', () =
   assert.deepEqual([watch.low, told], [false, [true, false]]);
 });
 
-test('SpaceWatch reports a disk that cannot be asked, and looks no more', () => {
+test('SpaceWatch reports a failed measurement and stops checking', () => {
   const { clock, disk, errors, watch } = setup(100);
   watch.start();
   disk.freeBytes = () => {
@@ -72,7 +72,7 @@ test('SpaceWatch reports a disk that cannot be asked, and looks no more', () => 
   );
 });
 
-test('SpaceWatch tells nothing after it was stopped', () => {
+test('SpaceWatch reports nothing after it is stopped', () => {
   const { clock, disk, told, watch } = setup(100);
   watch.start();
   watch.stop();

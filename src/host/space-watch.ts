@@ -3,36 +3,35 @@ import { QuorliteError } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
 import type { Disk } from '../storage/disk.ts';
 
-/** Time between two measurements for each free GiB, and at least; a wake-up costs idle nodes. */
+/** Check interval per free GiB, and also the minimum. Rare checks save CPU on idle nodes. */
 const LOOK_MS = 250;
 const LOOK_MS_MAX = 5000;
 
 /**
- * Less than this is refused: what is accepted between two looks must still fit, in the journal and
- * in the database, at 64 MiB a second in each.
+ * Writes are rejected below this much free space. The reserve holds the data accepted between two
+ * checks, at 64 MiB per second each for the journal and the database.
  */
 const RESERVE_BYTES = 32 * 1024 * 1024;
 
-/** This much more than the reserve must be free again, so that the verdict does not flutter. */
+/** Extra free space required before writes resume, to avoid flapping. */
 const MARGIN_BYTES = 4 * 1024 * 1024;
 
-/** What the watch looks at, and whom it tells. */
+/** The settings and callbacks of `SpaceWatch`. */
 export interface SpaceWatchOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
   /** The data directory. */
   readonly path: string;
-  /** Takes or refuses writes from now on; only changes are told. */
+  /** Called when free space becomes too low for writes, or sufficient again. */
   readonly onChange: (low: boolean) => void;
-  /** The disk cannot even be asked. */
+  /** Called if free space cannot be measured. */
   readonly onFatal: (error: Error) => void;
 }
 
 /**
- * Whether there is too little space to take writes. The journal notices when it cannot grow; the
- * database shares the disk, grows at any time, and has no way back once it cannot: the node would
- * have to stop. So the space left is watched too, and writes are refused while reads still work.
+ * Monitors free disk space. The journal can handle a full disk, but the node must stop if a
+ * database cannot grow. So writes are rejected before the disk fills up, and reads keep working.
  */
 export class SpaceWatch {
   readonly #options: SpaceWatchOptions;
@@ -50,15 +49,14 @@ export class SpaceWatch {
     return this.#journalLow || this.#diskLow;
   }
 
-  /** What was free when it was last looked. */
+  /** The free space at the last check. */
   get freeBytes(): number {
     return this.#freeBytes;
   }
 
   /**
-   * Looks now, and from now on.
-   *
-   * @throws {QuorliteError} `disk` when it cannot be asked even once
+   * Measures free space now and then periodically.
+   * @throws {QuorliteError} `disk` if the first measurement fails
    */
   start(): void {
     this.#measure();
@@ -70,7 +68,7 @@ export class SpaceWatch {
     this.#timer = null;
   }
 
-  /** The journal found no room to grow, or found it again. */
+  /** Called when the journal runs out of space, or has space again. */
   onJournal(low: boolean): void {
     const before = this.low;
     this.#journalLow = low;
@@ -103,7 +101,7 @@ export class SpaceWatch {
     if (this.low) {
       logger.error?.('The disk is full: writes are refused until there is space', { path });
     } else {
-      logger.info?.('There is space on the disk again: writes are taken', { path });
+      logger.info?.('There is space on the disk again: writes are accepted', { path });
     }
     onChange(this.low);
   }

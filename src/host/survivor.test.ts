@@ -11,7 +11,7 @@ import { DataDirectory } from '../storage/directory.ts';
 import { NodeDisk } from '../storage/node-disk.ts';
 import { openSurvivor } from './survivor.ts';
 
-test('openSurvivor() refuses a directory without a cluster, and makes nothing there', async () => {
+test('openSurvivor() rejects a directory without a cluster, and creates no files', async () => {
   const directory = mkdtempSync(path.join(tmpdir(), 'quorlite-survivor-'));
   try {
     const open = (): Promise<unknown> =>
@@ -22,7 +22,7 @@ test('openSurvivor() refuses a directory without a cluster, and makes nothing th
         openMachine: () => Promise.resolve(new IdleMachine(0)),
         readNames: () => Promise.resolve(new Map()),
       });
-    const expected = { code: 'configuration', message: /nothing of a cluster.*serve --join/ };
+    const expected = { code: 'configuration', message: /no cluster data.*serve --join/ };
     await assert.rejects(open, expected);
     assert.deepEqual(readdirSync(directory), []);
     const [disk, random] = [new NodeDisk(), new Sfc32(1, 2)];

@@ -14,31 +14,31 @@ import { examineGroup, type KeptGroup, makeClusterAlone } from './recover.ts';
 import { membersIn } from './resident.ts';
 import { SystemClock, SystemRandom } from './system.ts';
 
-/** How the databases of a node that does not run are opened. */
+/** Options for opening the databases of a stopped node. */
 export interface SurvivorOptions<M extends Machine> {
   /** The data directory of the node. */
   readonly directory: string;
   readonly version: string;
   readonly logger: Logger;
   readonly openMachine: (place: MachinePlace) => Promise<M>;
-  /** Names of databases by the numbers of their groups; null: it is being made. */
+  /** Reads the database names by group id. The name is null while a database is being created. */
   readonly readNames: (catalog: M) => Promise<ReadonlyMap<GroupId, string | null>>;
 }
 
-/** What a node has of a database. */
+/** The state of a database as found on a node's disk. */
 export interface KeptDatabase extends KeptGroup {
-  /** Null: it is the catalog, or has no name there. */
+  /** Null for the catalog itself, and for a database without a name in the catalog. */
   readonly name: string | null;
 }
 
-/** A node that does not run and whose cluster has lost its majority. */
+/** A stopped node whose cluster has lost its majority. */
 export interface Survivor {
   readonly id: NodeId;
   readonly cluster: ClusterId | null;
-  /** Who belongs to the cluster, as far as this node knows. */
+  /** The cluster members known to this node. */
   readonly members: readonly NodeId[];
   readonly databases: readonly KeptDatabase[];
-  /** Makes a cluster of this node alone. If that is interrupted, it has to be done again. */
+  /** Turns this node into a single-node cluster. Must be repeated if interrupted. */
   makeCluster(): Promise<ClusterId>;
   close(): Promise<void>;
 }
@@ -46,10 +46,9 @@ export interface Survivor {
 const TIME = { clock: new SystemClock(), random: new SystemRandom() };
 
 /**
- * Opens the data directory of a node that does not run, and looks what it has.
- *
- * @throws {QuorliteError} `configuration` when the node has nothing of a cluster, `locked`,
- *   `corrupt`, `wrong-version`, `disk`, `disk-full`
+ * Opens and inspects the data directory of a stopped node.
+ * @throws {QuorliteError} `configuration` if it holds no cluster data; `locked`, `corrupt`,
+ * `wrong-version`, `disk`, `disk-full`
  */
 export function openSurvivor<M extends Machine>(options: SurvivorOptions<M>): Promise<Survivor> {
   return Undo.onFailure((undo) => open(options, undo));
@@ -58,7 +57,7 @@ export function openSurvivor<M extends Machine>(options: SurvivorOptions<M>): Pr
 async function open<M extends Machine>(options: SurvivorOptions<M>, undo: Undo): Promise<Survivor> {
   const disk = new NodeDisk();
   const failed = Promise.withResolvers<never>();
-  // Nobody waits for it before something is written.
+  // Avoid an unhandled rejection: only `makeCluster` awaits this promise.
   failed.promise.catch(() => {});
   const stored = openStored(options, { disk, undo, onFatal: failed.reject });
   const { storage } = stored;
@@ -87,7 +86,7 @@ async function open<M extends Machine>(options: SurvivorOptions<M>, undo: Undo):
   };
 }
 
-/** Takes the data directory for this process and recovers its journal, as a node does. */
+/** Locks the data directory and recovers its journal, as a starting node does. */
 function openStored(
   {
     directory: path,
@@ -101,7 +100,7 @@ function openStored(
   },
 ): StoredNode {
   const { disk, undo, onFatal } = parts;
-  // Opening would make one.
+  // Check first, because `openStorage` would create a new data directory.
   if (!disk.exists(`${path}/quorlite.json`)) throw nothingIn(path);
   const lock = DirectoryLock.acquire(`${path}/lock`);
   undo.defer(() => {
@@ -133,7 +132,7 @@ function openStored(
 function nothingIn(directory: string): QuorliteError {
   return new QuorliteError(
     'configuration',
-    `Cannot recover ${directory}: it has nothing of a cluster. Give the data directory of a node ` +
-      'that was a member as --data; a node that was none can join with quorlite serve --join',
+    `Cannot recover ${directory}: it holds no cluster data. Give the data directory of a node ` +
+      'that was a member as --data; any other node can join with quorlite serve --join',
   );
 }

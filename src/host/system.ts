@@ -3,7 +3,7 @@ import { randomFillSync } from 'node:crypto';
 import type { Clock, Timer } from '../base/clock.ts';
 import type { Random } from '../base/prng.ts';
 
-/** The machine's clocks and timers; `sim/clock.ts` is the virtual twin. */
+/** The system's clocks and timers. `sim/clock.ts` is the simulated equivalent. */
 export class SystemClock implements Clock {
   now(): number {
     return performance.now();

@@ -7,10 +7,10 @@ import { TOPIC } from '../replica/topics.ts';
 import { atLeader, requestOf } from './at-leader.ts';
 import { type Fields, parseFields } from './join.ts';
 
-/** How often it is looked whether leadership has moved. */
+/** Polling interval while waiting for a leadership transfer. */
 const LOOK_MS = 5;
 
-/** Requests to hand the leadership of a group over. Any member takes them. */
+/** Handles a group's leadership transfer requests. Any member accepts them. */
 export class Transfers {
   readonly #replica: Replica;
   readonly #ports: { readonly calls: Calls; readonly clock: Clock };
@@ -57,7 +57,7 @@ export class Transfers {
   }
 }
 
-/** Hands over what `replicas` lead; `done` when it has happened, or cannot. */
+/** Transfers leadership away from `replicas`; calls `done` on completion or timeout. */
 export function handOver(
   replicas: readonly Replica[],
   { clock, timeoutMs }: { readonly clock: Clock; readonly timeoutMs: number },

@@ -1,6 +1,6 @@
 import type { Clock } from '../base/clock.ts';
 
-/** Whether clients of this node use a group, and since when they do not. */
+/** Tracks a group's active local requests and its idle time. */
 export class Usage {
   readonly #clock: Pick<Clock, 'now'>;
   #count = 0;

@@ -3,12 +3,12 @@ import type { Clock } from '../base/clock.ts';
 import type { Entry, Index } from '../raft/entry.ts';
 import type { Machine, SnapshotOutcome } from '../replica/machine.ts';
 
-/** Whoever is refused a copy asks again at once, and each time it is logged. */
+/** Delay before refusing a snapshot request, which is logged and then retried immediately. */
 const REFUSAL_MS = 10_000;
 
 /**
- * The machine of a database on a witness: it has no state, and only counts what is applied. After a
- * restart it begins where the log does. Its replica never executes anything.
+ * The state machine of a witness. It stores no data, executes no commands and only tracks the
+ * applied index, which a restart resets to the start of the log.
  */
 export class WitnessMachine implements Machine {
   readonly digest: string = '';
@@ -19,7 +19,7 @@ export class WitnessMachine implements Machine {
   readonly #logStart: () => Index;
   #applied: Index;
 
-  /** `logStart`: the entry after which the log begins now. */
+  /** `logStart` returns the index before the first log entry. */
   constructor(applied: Index, clock: Clock, logStart: () => Index) {
     this.#applied = applied;
     this.#clock = clock;

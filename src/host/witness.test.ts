@@ -22,7 +22,7 @@ function leads(cluster: TestCluster, id: NodeId): TestNode {
   return node;
 }
 
-/** Has the log of the second group on a node forget all that it may. */
+/** Compacts the second group's log on a node as far as possible. */
 function compact(cluster: TestCluster, id: NodeId): void {
   cluster
     .node(id)
@@ -44,7 +44,7 @@ test('a witness votes in the groups of databases, and keeps their logs without t
   assert.equal(witness.machines.has(CLUSTER_GROUP), true);
 });
 
-test('two data nodes and a witness go on without one data node, and not without both', () => {
+test('two data nodes and a witness survive the loss of one data node, but not of both', () => {
   const cluster = withWitness();
   cluster.network.partition(['a', 'c']);
   cluster.clock.advance(3000);
@@ -75,7 +75,7 @@ test('a data node that is behind gets the end of the log from the witness, and l
   assert.deepEqual(cluster.settled(SECOND), { x: 3 });
 });
 
-test('a witness keeps the end of the log while a data node lacks it, used or not', () => {
+test('a witness keeps entries that a data node lacks, even if the group is idle', () => {
   const cluster = withWitness();
   assert.equal(leads(cluster, 'a').count(SECOND, 'x'), '1');
   cluster.network.partition(['a', 'c']);
@@ -86,7 +86,7 @@ test('a witness keeps the end of the log while a data node lacks it, used or not
   assert.equal(leads(cluster, 'b').count(SECOND, 'x'), '3');
 });
 
-test('with what a witness has forgotten, the group waits for the node that has it', () => {
+test('if a witness has compacted needed entries, the group waits for a node that has them', () => {
   const cluster = withWitness();
   assert.equal(leads(cluster, 'a').count(SECOND, 'x'), '1');
   cluster.network.partition(['a', 'c']);
@@ -102,7 +102,7 @@ test('with what a witness has forgotten, the group waits for the node that has i
   assert.deepEqual(cluster.settled(SECOND), { x: 3 });
 });
 
-test('a witness that was away needs no copy of the state, only where the log begins', () => {
+test("a returning witness needs only the log's start position, not a snapshot", () => {
   const cluster = withWitness();
   cluster.network.partition(['a', 'b']);
   assert.equal(leads(cluster, 'a').count(SECOND, 'x'), '1');
@@ -115,7 +115,7 @@ test('a witness that was away needs no copy of the state, only where the log beg
   cluster.until(() => witness.replica(SECOND).raft.first === first);
   assert.equal(leads(cluster, 'a').count(SECOND, 'x'), '2');
   assert.equal(cluster.node('a').host.measures.copiesSent, 0);
-  // It counts: without b nothing could be written otherwise.
+  // Cut off b, so that a write succeeds only if the witness acknowledges it.
   cluster.network.partition(['a', 'c']);
   assert.equal(leads(cluster, 'a').count(SECOND, 'x'), '3');
 });

@@ -17,7 +17,7 @@ import { Lease } from './lease.ts';
 import type { ChainCatalog } from './record.ts';
 import { decodeReports, encodeReports } from './reports.ts';
 
-/** Writes wait for the lease of a dead member. That takes less time than an election may. */
+/** Lease length as a fraction of the election timeout. Writes wait this long for a dead member. */
 const LEASE_SHARE = 0.5;
 
 /** A disk that has stored nothing for this many rounds is too slow for a chain. */
@@ -28,14 +28,14 @@ const LEAVE_POLL_MS = 5;
 
 interface Running {
   readonly core: Chain;
-  /** Its durable index in the last round, and for how many rounds entries have waited there. */
+  /** The durable index in the last round; `stalled` counts the rounds without disk progress. */
   durable: Index;
   stalled: number;
 }
 
 /**
- * The chains of a node: gives their cores the layouts and the lease from the catalog, and reports
- * to the coordinator, which runs on the catalog's leader. Without chains it does nothing.
+ * Manages the chains of a node: passes layouts and the lease from the catalog to their cores, and
+ * sends status reports to the coordinator, which runs on the catalog's leader.
  */
 export class Chains {
   readonly #options: NodeHostOptions;
@@ -55,7 +55,7 @@ export class Chains {
     this.#host = host;
   }
 
-  /** Takes what the catalog says now. A chain must be in it before its group is opened. */
+  /** Applies the current catalog. A chain must be in the catalog before its group is opened. */
   follow(catalog: ChainCatalog): void {
     this.#catalog = catalog;
     for (const group of this.#running.keys()) {
@@ -105,7 +105,7 @@ export class Chains {
     this.#reportSoon();
   }
 
-  /** The catalog has another leader, or none. */
+  /** Called when the catalog's leader changes or is lost. */
   onLeader(): void {
     const replica = this.#cluster?.replica;
     const { incarnation } = this.#options;
@@ -125,12 +125,12 @@ export class Chains {
     this.#reportSoon();
   }
 
-  /** A client reads from this chain. */
+  /** Renews the lease if necessary, because a client is reading from this chain. */
   needLease(group: GroupId): void {
     this.#cluster?.lease.need(this.#catalog.records.get(group)?.layout?.leaseMs ?? this.#leaseMs);
   }
 
-  /** Takes messages of chains and reports; returns whether the packet was one. */
+  /** Handles a chain message or a status report. Returns false for any other packet. */
   onPacket(from: NodeId, packet: Packet): boolean {
     if (packet.kind !== 'note') return false;
     const { topic, group, body } = packet;
@@ -178,7 +178,7 @@ export class Chains {
     return LEASE_SHARE * this.#options.electionTimeoutMs;
   }
 
-  /** The layout comes first: the lease vouches for it. */
+  /** Updates each core: first the layout, then the lease that confirms this layout. */
   #update(): void {
     if (this.#cluster === null) return;
     const { replica, lease } = this.#cluster;

@@ -15,13 +15,13 @@ export const ROUNDS_PER_TIMEOUT = 5;
 /** A node that its predecessor could not reach stays out of the chain for this many rounds. */
 const SUSPECT_ROUNDS = 3 * ROUNDS_PER_TIMEOUT;
 
-/** What the coordinator needs of its node. */
+/** The node state that the coordinator reads. */
 export interface CoordinatorPort {
   readonly catalog: () => ChainCatalog;
   readonly cluster: () => readonly Member[];
-  /** True for this node, too. */
+  /** Whether a node is connected. The local node counts as connected. */
   readonly isConnected: (node: ChainNode) => boolean;
-  /** For new chains. */
+  /** The lease duration for new chains. */
   readonly leaseMs: number;
 }
 

@@ -33,7 +33,7 @@ export class Lease {
     this.#renew();
   }
 
-  /** The chains have the layouts as of entry `index` of the catalog. */
+  /** Called when the chains have received the layouts up to catalog entry `index`. */
   onFollowed(index: Index): void {
     this.#followed = index;
     const renewal = this.#renewal;

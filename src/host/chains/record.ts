@@ -3,12 +3,12 @@ import type { GroupId, Incarnation } from '../../base/ids.ts';
 import type { Layout } from '../../chain/layout.ts';
 import type { Member } from '../../raft/config.ts';
 
-/** What the catalog says about a chain. */
+/** The catalog's record of a chain. */
 export interface ChainRecord {
   readonly policy: ChainPolicy;
   /** Null until the coordinator has chosen the first members. */
   readonly layout: Layout | null;
-  /** The node that is making the database from a copy; or null. */
+  /** The node that is creating the database from a copy, or null. */
   readonly maker: Incarnation | null;
 }
 

@@ -2,13 +2,13 @@ import { ByteReader, ByteWriter } from '../../base/bytes.ts';
 import type { GroupId } from '../../base/ids.ts';
 import type { ChainReport } from '../../chain/report.ts';
 
-/** What one node says about each of its chains. */
+/** One node's status report for each of its chains. */
 export type Reports = ReadonlyMap<GroupId, ChainReport>;
 
 /** A reader refuses every other version. It skips unknown flags, and bytes at a report's end. */
 const FORMAT = 1;
 
-/** The index is the number of the bit. */
+/** The flags of a report. The position in this array is the bit number. */
 const FLAGS = [
   'isRecovering',
   'isWeak',
@@ -21,7 +21,7 @@ const FLAGS = [
 /** The next epoch is above every reported one, and must fit the journal's four bytes. */
 const EPOCH_MAX = 2 ** 31;
 
-/** The body of the note to the coordinator (docs/wire.md). */
+/** Encodes the reports as a message body for the coordinator (docs/wire.md). */
 export function encodeReports(reports: Reports): Uint8Array {
   const writer = new ByteWriter().u8(FORMAT);
   for (const [group, report] of reports) {
@@ -33,7 +33,7 @@ export function encodeReports(reports: Reports): Uint8Array {
   return writer.view();
 }
 
-/** The reports in such a body; null when it is malformed. */
+/** Decodes the output of `encodeReports`. Returns null if it is malformed. */
 export function decodeReports(body: Uint8Array): Reports | null {
   const reader = new ByteReader(body);
   if (reader.u8() !== FORMAT) return null;
