@@ -5,7 +5,7 @@ interface Wait {
   readonly done: () => void;
 }
 
-/** Those who wait until an index is in the machine. */
+/** Callbacks that wait for a log index to be applied. */
 export class AppliedWaits {
   readonly #waits = new Set<Wait>();
 
@@ -13,14 +13,14 @@ export class AppliedWaits {
     return this.#waits.size;
   }
 
-  /** Calls `done` once `index` is reached, or nothing more will be. Gives what ends the wait. */
+  /** Calls `done` once `index` is applied, or on `close`. Returns a cancel function. */
   add(index: Index, done: () => void): () => void {
     const wait = { index, done };
     this.#waits.add(wait);
     return () => void this.#waits.delete(wait);
   }
 
-  /** The machine has everything up to `applied`. */
+  /** Runs the callbacks that wait for indexes up to `applied`. */
   reached(applied: Index): void {
     for (const wait of this.#waits) {
       if (wait.index > applied) continue;

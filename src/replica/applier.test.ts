@@ -6,7 +6,7 @@ import { Applier } from './applier.ts';
 import { ManualClock } from './clock.suite.ts';
 import { IdleMachine } from './machine.suite.ts';
 
-/** Writes down what it is given; refuses entries from `damagedFrom` on. */
+/** Records the applied entries, and rejects those from index `damagedFrom` on. */
 class ScriptedMachine extends IdleMachine {
   readonly ranges: { readonly entries: readonly Index[]; readonly through: Index }[] = [];
   damagedFrom = Infinity;
@@ -54,7 +54,7 @@ function entriesThrough(last: number): Entry[] {
   return Array.from({ length: last }, (_unused, at) => entry(at + 1));
 }
 
-test('advance() applies at once, and never what came before', () => {
+test('advance() applies entries immediately, and never twice', () => {
   const { applier, told } = setup(entriesThrough(4));
   applier.advance(1);
   applier.advance(4);
@@ -70,18 +70,18 @@ test('advance() leaves no-ops and configurations out but covers their indexes', 
   assert.deepEqual(told, ['3 entries through 3']);
 });
 
-test('advance() leaves room for other events in a long backlog', () => {
+test('advance() yields to other events during a long backlog', () => {
   const { machine, applier, clock } = setup(entriesThrough(30));
   const through = (): Index[] => machine.ranges.map((range) => range.through);
   applier.advance(29);
-  // More is committed, and the events in between do not hasten it.
+  // Further commits must not make the applier resume early.
   applier.advance(30);
   assert.deepEqual(through(), [4, 8, 12]);
   clock.settle();
   assert.deepEqual(through(), [4, 8, 12, 16, 20, 24, 28, 30]);
 });
 
-test('S3: pause() holds what is committed back, and resume() goes on from the new state', () => {
+test('S3: pause() stops applying entries, and resume() continues from the new state', () => {
   const { machine, applier, clock } = setup(entriesThrough(20));
   applier.advance(15);
   applier.pause();
@@ -105,7 +105,7 @@ test('resume() does not wait for entries that the log lost together with the sta
   assert.deepEqual(told, ['4 entries through 4', '1 entries through 3']);
 });
 
-test('a machine that takes no entries is told to be damaged, and gets none until resume()', () => {
+test('a machine that rejects entries is reported as damaged, and gets none until resume()', () => {
   const { machine, applier, told } = setup(entriesThrough(9));
   machine.damagedFrom = 3;
   applier.advance(2);

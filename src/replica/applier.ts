@@ -3,25 +3,25 @@ import type { Clock } from '../base/clock.ts';
 import type { Entry, Index } from '../raft/entry.ts';
 import type { Machine } from './machine.ts';
 
-/** How long entries are applied before other events get their turn. */
+/** Maximum time spent applying entries before yielding to the event loop. */
 const TURN_MS = 5;
 
-/** Entries applied before the clock is looked at: one can take 10 ms, and be short. */
+/** Entries applied between clock checks. Even a small entry can take 10 ms. */
 const RANGE_ENTRIES_MAX = 4;
 
-/** What the applier needs of its replica. */
+/** The replica operations that the applier uses. */
 export interface ApplierPort {
   /** Committed entries in (after, through]. */
   entries(after: Index, through: Index): readonly Entry[];
   /** Index of the last entry of the log. */
   last(): Index;
-  /** These entries are in the machine. */
+  /** Called after these entries were applied. */
   onApplied(entries: readonly Entry[], through: Index): void;
-  /** The machine did not take them: its state is damaged. */
+  /** Called if entries cannot be applied because the state is damaged. */
   onDamaged(): void;
 }
 
-/** Gives committed entries to the machine, in order. A long backlog lets other events through. */
+/** Applies committed entries in order, yielding to the event loop during a long backlog. */
 export class Applier {
   readonly #machine: Machine;
   readonly #port: ApplierPort;
@@ -43,7 +43,7 @@ export class Applier {
     this.#target = this.#applied;
   }
 
-  /** Index of the last entry in the machine. */
+  /** Index of the last applied entry. */
   get applied(): Index {
     return this.#applied;
   }
@@ -60,8 +60,8 @@ export class Applier {
   }
 
   /**
-   * Goes on after `pause`, from the machine's own index, which a restore may have changed. A state
-   * that was ahead of the log may have gone back with it: entries that are gone are not waited for.
+   * Continues after `pause` from index `applied`, which a restore may have changed. Does not wait
+   * for entries beyond the end of the log.
    */
   resume(applied: Index): void {
     this.#paused = false;

@@ -46,7 +46,7 @@ function recorded() {
   return { events, dones, carry };
 }
 
-test('E1: carry() holds a promise until its ticket is durable, and no longer', () => {
+test('E1: carry() holds a message exactly until the write it depends on is durable', () => {
   const { events, dones, carry } = recorded();
   carry.carry({
     ...NOTHING,
@@ -59,13 +59,13 @@ test('E1: carry() holds a promise until its ticket is durable, and no longer', (
   assert.equal(carry.held, 0);
 });
 
-test('carry() sends what promises nothing before the write is queued', () => {
+test('carry() sends messages that need no disk write before queuing the write', () => {
   const { events, carry } = recorded();
   carry.carry({ ...NOTHING, write: write(1), sendNow: [vote(2)] });
   assert.deepEqual(events, ['send vote-reply 2', 'append 1']);
 });
 
-test('carry() keeps promises of later tickets when an earlier one is durable', () => {
+test('carry() keeps holding messages for later writes when an earlier one is durable', () => {
   const { events, dones, carry } = recorded();
   carry.carry({ ...NOTHING, write: write(1), sendAfter: [{ ticket: 1, message: vote(1) }] });
   carry.carry({ ...NOTHING, write: write(2), sendAfter: [{ ticket: 2, message: vote(2) }] });
@@ -76,7 +76,7 @@ test('carry() keeps promises of later tickets when an earlier one is durable', (
   assert.equal(events.at(-1), 'send vote-reply 2');
 });
 
-test('carry() sends at once what depends on a ticket that is durable already', () => {
+test('carry() sends a message immediately if its write is already durable', () => {
   const { events, dones, carry } = recorded();
   carry.carry({ ...NOTHING, write: write(1) });
   dones[0]?.();

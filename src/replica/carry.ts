@@ -2,7 +2,7 @@ import type { GroupId } from '../base/ids.ts';
 import type { Deferred, Effects, Write } from '../raft/effects.ts';
 import type { CoreMessage } from './core.ts';
 
-/** Where effects go. */
+/** The network and disk operations that execute a core's effects. */
 export interface CarryPort {
   readonly group: GroupId;
   /** Queues a message for the network; it may be lost. */
@@ -14,13 +14,13 @@ export interface CarryPort {
 }
 
 /**
- * Turns the effects of a core into disk and network calls. This is the one place that holds the
+ * Turns the effects of a core into disk and network calls. This is the only code that enforces the
  * order "durable before promised" (protocol: persistence ordering):
  *
- * 1. messages that promise nothing are queued for the network; the host flushes them before the
+ * 1. messages that need no write are queued for the network; the host flushes them before the
  *    disk is waited for, so that followers write while the leader does;
  * 2. the write is queued for the journal, which carries writes out in order;
- * 3. messages that promise something are held until the journal said that their ticket is durable.
+ * 3. messages that depend on a write are held until the journal reports that it is durable.
  */
 export class Carry {
   readonly #port: CarryPort;

@@ -11,7 +11,7 @@ import { Compaction, PERSIST_DEFAULT } from './compaction.ts';
 import { IdleMachine } from './machine.suite.ts';
 import { Measures } from './measures.ts';
 
-/** Bytes an entry of these tests counts in the log. */
+/** The size of each test entry in the log. */
 const ENTRY_BYTES = 100;
 
 /** A machine that is asked to make its state durable, and does when the test says so. */
@@ -99,7 +99,7 @@ const TRAILING = [
   { bytes: 3 * ENTRY_BYTES + 1, first: 17 },
 ];
 
-test('compact() keeps at least the newest trailing bytes, and no entry more', () => {
+test('compact() keeps just enough entries to cover the trailing bytes', () => {
   for (const { bytes, first } of TRAILING) {
     const fixture = new Fixture();
     assert.equal(fixture.compact(bytes, 20), true);
@@ -108,14 +108,14 @@ test('compact() keeps at least the newest trailing bytes, and no entry more', ()
   }
 });
 
-test('S5: compact() never passes what the machine keeps over a power loss', () => {
+test('S5: compact() never removes entries beyond the durable state', () => {
   const fixture = new Fixture();
   assert.equal(fixture.compact(0, 13), true);
   assert.equal(fixture.raft.first, 14);
   assert.equal(fixture.compact(0, 13), false, 'nothing is left to forget');
 });
 
-test('compact() never passes what followers are being sent', () => {
+test('compact() never removes entries pinned for followers', () => {
   const fixture = new Fixture();
   const { compaction, raft } = fixture;
   compaction.pin('b', 12);
@@ -128,7 +128,7 @@ test('compact() never passes what followers are being sent', () => {
   assert.equal(fixture.compact(0, 20), false);
 });
 
-test('wrote() compacts a log that has reached its size, once at a time', () => {
+test('wrote() compacts a log at its size limit, one compaction at a time', () => {
   const fixture = new Fixture(5 * ENTRY_BYTES);
   const { machine, raft } = fixture;
   fixture.grow(9);
@@ -136,7 +136,7 @@ test('wrote() compacts a log that has reached its size, once at a time', () => {
   fixture.grow(1);
   fixture.grow(30);
   assert.equal(machine.asked.length, 1);
-  // It was asked at entry 30, and is durable up to there.
+  // The checkpoint started at entry 30, so it covers the entries up to 30.
   fixture.persisted(30);
   assert.equal(raft.first, 31);
   fixture.grow(14);
@@ -146,7 +146,7 @@ test('wrote() compacts a log that has reached its size, once at a time', () => {
   assert.equal(raft.first, raft.last - 4);
 });
 
-test('wrote() asks for no checkpoint after the other while the log is pinned', () => {
+test('wrote() does not checkpoint continuously while the log is pinned', () => {
   const fixture = new Fixture();
   const { compaction, machine, raft } = fixture;
   compaction.pin('b', 0);
@@ -186,7 +186,7 @@ test('tick() makes a state that changed durable within a minute', () => {
   assert.equal(advance(1), 1);
 });
 
-test('nothing is made durable or forgotten while compaction is paused', () => {
+test('no checkpoint or compaction runs while compaction is paused', () => {
   const fixture = new Fixture();
   const { clock, compaction, machine, raft } = fixture;
   const told: boolean[] = [];

@@ -6,18 +6,18 @@ import type { Core } from './core.ts';
 import type { Machine } from './machine.ts';
 import type { Measures } from './measures.ts';
 
-/** When the state is made durable though the log is short. */
+/** Settings for periodic checkpoints, which run even if the log is short. */
 export interface PersistOptions {
-  /** How often it is looked. */
+  /** Interval between checks. */
   readonly intervalMs: number;
-  /** How many entries have to be new. */
+  /** Minimum number of entries applied since the last checkpoint. */
   readonly entries: number;
 }
 
-/** As long as nobody wants anything else. */
+/** The default: one checkpoint per minute if any entry was applied. */
 export const PERSIST_DEFAULT: PersistOptions = { intervalMs: 60_000, entries: 1 };
 
-/** What compaction works on, and when. */
+/** The dependencies and thresholds of `Compaction`. */
 export interface CompactionOptions {
   readonly core: Core;
   readonly machine: Machine;
@@ -26,14 +26,14 @@ export interface CompactionOptions {
   /** Size of the log at which it is compacted. */
   readonly compactBytes: number;
   readonly persist: PersistOptions;
-  /** How much of it stays for followers that are a little behind. */
+  /** Bytes of log kept after compaction for followers that are slightly behind. */
   readonly trailingBytes: number;
-  /** Index of the last entry in the machine. */
+  /** Returns the index of the last applied entry. */
   readonly applied: () => Index;
   readonly schedule: () => void;
 }
 
-/** Makes the state durable now and then, and lets the log forget what it covers. */
+/** Periodically makes the state durable and removes the log entries that it covers. */
 export class Compaction {
   readonly #options: CompactionOptions;
   readonly #pins = new Map<string, Index>();
@@ -42,7 +42,7 @@ export class Compaction {
   #persisting = false;
   #persisted: Index;
   #persistAt: number;
-  /** Nothing is made durable: the state is damaged or being replaced, or the replica closed. */
+  /** Suspends compaction while the state is damaged or being replaced, and after closing. */
   paused = false;
 
   constructor(options: CompactionOptions) {
@@ -67,18 +67,18 @@ export class Compaction {
     this.#pins.delete(key);
   }
 
-  /** The core gave something to write. */
+  /** Called for each log write; starts a compaction if the log is too large. */
   wrote(write: Write): void {
     if (write.entries.length === 0 || this.#persisting || this.paused) return;
     if (this.logBytes >= this.#nextBytes) this.compact(this.#options.trailingBytes, () => {});
   }
 
-  /** When `tick` has something to do. */
+  /** The time at which `tick` must next be called. */
   get deadline(): number {
     return this.#persisting || this.paused ? Infinity : this.#persistAt;
   }
 
-  /** Time passed. */
+  /** Runs the periodic checkpoint if it is due. */
   tick(now: number): void {
     if (now < this.#persistAt || this.#persisting || this.paused) return;
     this.#persistAt = now + this.#options.persist.intervalMs;
@@ -87,7 +87,7 @@ export class Compaction {
     }
   }
 
-  /** Makes the state durable and shortens the log; false when nothing could be forgotten. */
+  /** Makes the state durable and compacts the log. `done` gets false if no entry was removed. */
   compact(trailingBytes: number, done: (compacted: boolean) => void): void {
     const { clock, machine, core, compactBytes, schedule, measures } = this.#options;
     if (this.#persisting || this.paused) {
@@ -113,16 +113,15 @@ export class Compaction {
         core.compact(point);
         schedule();
       }
-      // What is pinned must not cause one checkpoint after the other.
+      // Raise the threshold, so that pinned entries do not trigger continuous checkpoints.
       this.#nextBytes = Math.max(compactBytes, this.logBytes + compactBytes / 2);
       done(compacted);
     });
   }
 
   /**
-   * The highest index to forget: nothing beyond what the machine would still have after a power
-   * loss, or what a follower is being sent, and the newest `trailingBytes` stay for followers that
-   * are a little behind.
+   * Returns the highest index that may be removed from the log. Keeps entries that are not yet
+   * durable in the state machine, pinned entries, and the newest `trailingBytes`.
    */
   #point(durable: Index, trailingBytes: number): Index {
     const { core, applied } = this.#options;

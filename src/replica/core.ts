@@ -9,7 +9,7 @@ export type Core = Raft | Chain;
 /** A message between the cores of a group. */
 export type CoreMessage = Message | ChainMessage;
 
-/** Gives a message to a core. One of the other protocol is dropped. */
+/** Delivers a message to a core. Drops it if it belongs to the other protocol. */
 export function deliver(core: Core, message: CoreMessage, now: number): void {
   if ('epoch' in message) {
     if (core.protocol === 'chain') core.step(message, now);

@@ -9,7 +9,7 @@ import type { Transaction } from './proposals.ts';
 
 const ABC = ['a', 'b', 'c'];
 
-/** Nothing that `a` appends gets its majority. */
+/** Matches acknowledgements to `a`. Dropping them keeps its entries uncommitted. */
 const unconfirmed = ({ kind, to }: Message): boolean => kind === 'append-reply' && to === 'a';
 
 /** A group that `a` leads. */
@@ -26,7 +26,7 @@ test('nothing is executed before the first entry of the term is applied', () => 
   const { group, leader: before } = led();
   before.count('x');
   group.clock.settle();
-  // What the next leader has of it is not known to be committed.
+  // The next leader has the entry but does not know that it is committed.
   group.loses = ({ from, to, kind }) => from === 'a' || to === 'a' || kind === 'append-reply';
   const others = [group.node('b'), group.node('c')];
   group.until(() => others.some(({ replica }) => replica.isLeader));
@@ -42,7 +42,7 @@ test('nothing is executed before the first entry of the term is applied', () => 
   assert.deepEqual(outcomes, ['applied 2']);
 });
 
-test('the commands of a turn are one entry, and each has its own result', () => {
+test('the commands of a batch share one entry, and each has its own result', () => {
   const { group, leader } = led();
   const { last } = leader.replica.raft;
   const outcomes = [leader.count('x'), leader.propose(null), leader.count('x'), leader.count('y')];
@@ -51,7 +51,7 @@ test('the commands of a turn are one entry, and each has its own result', () => 
   assert.equal(entriesAfter(leader, last), 1);
 });
 
-test('a result is told, and its effect seen, once the entry is applied', () => {
+test('a result is returned and its effect is visible once the entry is applied', () => {
   const { group, leader } = led();
   group.loses = unconfirmed;
   const outcomes = [leader.count('x'), leader.count('x')];
@@ -96,7 +96,7 @@ for (const [reason, prepare] of Object.entries(REFUSALS)) {
   });
 }
 
-test('a refusal names the leader, also of a term that was heard of in the same turn', () => {
+test('a refusal names the leader, even one that became known in the same turn', () => {
   const { group, leader } = led();
   const { replica } = leader;
   const { currentTerm, last, commit } = replica.raft;
@@ -154,7 +154,7 @@ test('a long command holds up the others, and takes effect with its last entry',
   assert.equal(entriesAfter(leader, last), 5);
 });
 
-test('a leader whose disk a long command fills does not lose it by handing over', () => {
+test('a leader keeps its leadership while a long command fills its disk', () => {
   const { group, leader } = led();
   const long = leader.propose(leader.machine.countSlowly('x'));
   group.clock.settle();
@@ -166,7 +166,7 @@ test('a leader whose disk a long command fills does not lose it by handing over'
   assert.deepEqual([long, leader.replica.isLeader], [['applied all'], false]);
 });
 
-test('a long command that took all its time still tells what came of it', () => {
+test('a long command that used up its timeout still returns its result', () => {
   const { group, leader } = led();
   const long = leader.propose(leader.machine.countSlowly('x'), 300);
   group.clock.advance(400);
@@ -180,7 +180,7 @@ test('a long command that took all its time still tells what came of it', () => 
 
 for (const isFinished of [false, true]) {
   const when = isFinished ? 'with part of it in the log' : 'while it is executed';
-  test(`a long command is unknown when leadership is lost ${when}`, () => {
+  test(`a long command has an unknown outcome if leadership is lost ${when}`, () => {
     const { group, leader } = led({ uncommittedBytesMax: 100 });
     const { machine } = leader;
     const before = leader.count('x');
@@ -188,7 +188,7 @@ for (const isFinished of [false, true]) {
     group.clock.settle();
     const after = leader.propose(() => assert.fail('executed'));
     if (isFinished) {
-      // The first entry gets its majority, and no more.
+      // Only the first entry reaches a majority.
       group.loses = ({ kind, from, to }) => kind === 'append-reply' && (from === 'a' || to === 'a');
       machine.finishLong();
       group.clock.advance(100);
@@ -203,7 +203,7 @@ for (const isFinished of [false, true]) {
   });
 }
 
-test('turn() ends after some time, and other events come first', () => {
+test('turn() yields to other events after its time slice', () => {
   const { group, leader } = led();
   const { last } = leader.replica.raft;
   const order: string[] = [];
@@ -215,7 +215,7 @@ test('turn() ends after some time, and other events come first', () => {
   const outcomes = ['first', 'second', 'third'].map((name) => leader.propose(slow(name)));
   leader.replica.drain();
   group.clock.defer(() => order.push('event'));
-  // The host gives several turns at once when the disk is fast.
+  // With a fast disk, the host drains a replica several times in a row.
   leader.replica.drain();
   group.clock.settle();
   assert.deepEqual(order, ['first', 'second', 'event', 'third']);
@@ -223,7 +223,7 @@ test('turn() ends after some time, and other events come first', () => {
   assert.equal(entriesAfter(leader, last), 2);
 });
 
-test('the entries of a long command leave room for other events too', () => {
+test('appending the entries of a long command also yields to other events', () => {
   const { group, leader } = led();
   const { machine } = leader;
   const long = leader.propose(machine.countSlowly('x', 'y', 'z'));
@@ -269,7 +269,7 @@ const FAILURES: Record<string, (leader: TestNode) => void> = {
 };
 
 for (const [reason, fail] of Object.entries(FAILURES)) {
-  test(`nothing of a turn is in the log when the machine fails in it (${reason})`, () => {
+  test(`no command of a batch is logged if the machine fails in it (${reason})`, () => {
     const { group, leader } = led();
     const { raft } = leader.replica;
     const { last } = raft;
@@ -283,7 +283,7 @@ for (const [reason, fail] of Object.entries(FAILURES)) {
     ];
     group.clock.settle();
     assert.deepEqual(outcomes.flat(), Array(3).fill(`refused ${reason}`));
-    // Another node may lead already, and say so.
+    // A new leader may already have appended its no-op entry.
     assert(raft.entries(last, raft.last).every(({ kind }) => kind === 'noop'));
     const next = group.replace('a');
     const counted = next.count('x');
@@ -309,7 +309,7 @@ test('while a transaction is open, nothing but its own commands is executed', ()
   assert.equal(transaction.state, 'none');
 });
 
-test('what a transaction reads is told once it is committed', () => {
+test("a transaction's read returns only once the data it saw is committed", () => {
   const { group, leader } = led();
   group.loses = unconfirmed;
   const before = leader.count('x');
@@ -324,7 +324,7 @@ test('what a transaction reads is told once it is committed', () => {
 
 for (const isBusy of [false, true]) {
   const when = isBusy ? 'during a command' : 'between two commands';
-  test(`a transaction ends without a trace when another node leads (${when})`, () => {
+  test(`a transaction is rolled back when the leader changes (${when})`, () => {
     const { group, leader } = led();
     const { machine } = leader;
     const transaction: Transaction = { state: 'none' };

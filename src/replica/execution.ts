@@ -7,27 +7,25 @@ import type { Finished, Machine } from './machine.ts';
 import type { RefusalReason } from './outcome.ts';
 import type { Executed, Pending, Proposals, Transaction } from './proposals.ts';
 
-/** How long commands are executed before other events get their turn. */
+/** Maximum time spent executing commands before yielding to the event loop. */
 const TURN_MS = 5;
 
-/** A long command may have taken all its time: so long it may wait for its entries at least. */
+/** Minimum time that a long command waits for its commit, even past its deadline. */
 const COMMIT_MS = 1000;
 
-/** Entries of a long transaction on their way into the log. */
+/** The entries of a long transaction that are being appended to the log. */
 interface Appending {
   readonly entries: Iterator<Uint8Array>;
-  /** Made, and not in the log; null when all are there. */
+  /** The next entry to append, or null if all are in the log. */
   next: Uint8Array | null;
   readonly outcome: Finished;
 }
 
 /**
- * The leader's part of a replica: executes commands on the newest state, and appends what a turn
- * changed as one entry.
- *
- * Log order is execution order: nothing is executed before the first entry of the leader's term is
- * applied, nor while the log would refuse the entry, nor beside a command that runs on a thread, or
- * a transaction that one has left open.
+ * The leader's part of a replica: executes commands on the newest state and appends the changes of
+ * each batch as one entry. To keep log order equal to execution order, a command runs only if the
+ * first entry of the term is applied, the log accepts entries, no command is running on a worker
+ * thread, and no other transaction is open.
  */
 export class Execution {
   readonly #machine: Machine;
@@ -42,11 +40,11 @@ export class Execution {
   #longSince = 0;
   /** The transaction that waits for its next command. */
   #open: Transaction | null = null;
-  /** What the thread gave, until all of it is in the log. */
+  /** The worker thread's output, kept until all its entries are in the log. */
   #finished: Appending | null = null;
-  /** The log is full of entries of a long command: what waits behind it is not refused for that. */
+  /** Whether a long command filled the log. Queued commands then wait instead of failing. */
   #isFilled = false;
-  /** The last turn took all its time: other events come first. */
+  /** Whether execution is yielding to the event loop after using up its time slice. */
   #resting = false;
   /** Writes are refused: the disk is full. */
   refuses = false;
@@ -57,7 +55,7 @@ export class Execution {
     readonly proposals: Proposals;
     readonly clock: Clock;
     readonly schedule: () => void;
-    /** Gets how long each command took. */
+    /** Records the execution time of each command. */
     readonly writes: Histogram;
   }) {
     this.#machine = options.machine;
@@ -68,45 +66,45 @@ export class Execution {
     this.#writes = options.writes;
   }
 
-  /** Whether this node leads, and has applied everything that was acknowledged before it did. */
+  /** Whether this node is the leader and has applied all entries from earlier terms. */
   get ready(): boolean {
     return this.#ready;
   }
 
   /**
-   * Whether the disk is full for another reason than a long command, which may fill it for a while
-   * and would be lost with the leadership.
+   * Whether the disk is full while no long command or transaction is active. Those may fill the
+   * disk only temporarily, and giving up leadership would abort them.
    */
   get lacksSpace(): boolean {
     return this.refuses && !this.#isBusy;
   }
 
-  /** Nothing is executed or waits for that, and no transaction is open. */
+  /** Whether no command is running or queued, and no transaction is open. */
   get isIdle(): boolean {
     return !this.#isBusy && this.#finished === null && this.#proposals.waiting === 0;
   }
 
-  /** The first entry of this leader's term is applied. */
+  /** Starts executing commands. Called once the first entry of the leader's term is applied. */
   begin(): void {
     this.#ready = true;
     this.#schedule();
   }
 
-  /** This node does not lead any more. */
+  /** Stops executing and discards uncommitted changes. Called when leadership is lost. */
   end(): void {
     if (!this.#ready) return;
     this.#machine.follow();
     this.#stop('the leader changed while the write was executed');
   }
 
-  /** The replica ends, maybe because the machine failed: it is not touched any more. */
+  /** Stops executing without calling the state machine, which may have failed. */
   close(): void {
     this.#stop('the node stopped while the write was executed');
   }
 
   /**
-   * Has the next command of an open transaction executed; it waits for no other. One that gives its
-   * result at once has changed nothing: the transaction stays open.
+   * Executes the next command of the open transaction, bypassing the queue. A command that returns
+   * its result immediately has changed nothing, and the transaction stays open.
    */
   resume(pending: Pending): void {
     const { transaction, done } = pending;
@@ -130,7 +128,7 @@ export class Execution {
     this.#finish();
   }
 
-  /** Executes what waits, as far as the turn allows. */
+  /** Executes queued commands until the time slice is used up. */
   turn(): void {
     if (this.#resting) return;
     if (this.#finished !== null) this.#append(this.#finished);
@@ -150,7 +148,7 @@ export class Execution {
     this.#ready = false;
     const long = this.#long;
     const transaction = this.#open ?? long?.transaction;
-    // Of a transaction that was open, nothing is in the log before its last command has ended.
+    // An open transaction has nothing in the log yet, so it is known not to have committed.
     const isKnown = transaction?.state === 'open' && this.#finished === null;
     if (transaction !== undefined) transaction.state = 'lost';
     this.#long = null;
@@ -158,7 +156,7 @@ export class Execution {
     this.#finished = null;
     if (long === null) return;
     if (isKnown) this.#refuse([long], 'ended');
-    // Statements before the one that was under way may be in the log.
+    // Earlier statements of the command may already be in the log.
     else long.done({ kind: 'unknown', reason });
   }
 
@@ -179,7 +177,7 @@ export class Execution {
       const result = run === null ? NO_BYTES : run();
       const reason = this.#ready ? this.#core.refusal : 'stopping';
       if (reason !== null) {
-        // The machine failed under the command: nothing of this turn is in the log, nor will it be.
+        // The state machine failed during the command. No command of this batch will be logged.
         this.#refuse(pending, reason);
         return;
       }
@@ -197,11 +195,11 @@ export class Execution {
       this.#proposals.putBack(pending.slice(at));
       if (this.#long === null) this.#rest();
     }
-    // Before a long command goes on, what was done so far has its place in the log.
+    // Append the changes made so far, before a long command continues on a worker thread.
     if (executed.length > 0 || this.#machine.hasChanges || this.#mayBeReplaced(now)) {
       const entry = this.#machine.seal();
       if (!this.#ready) {
-        // It failed: nothing of this turn is in the log, nor will it be.
+        // `seal` failed. No command of this batch will be logged.
         this.#refuse(executed, 'stopping');
         return;
       }
@@ -218,7 +216,7 @@ export class Execution {
     return this.#core.protocol === 'chain' && !this.#core.isReadable(now);
   }
 
-  /** Has a thread execute the long command, or what is left of it. */
+  /** Runs the rest of the long command on a worker thread. */
   #finish(): void {
     this.#machine.finish((outcome) => {
       if (outcome.result !== null) this.#writes.observe(this.#clock.now() - this.#longSince);
@@ -238,7 +236,7 @@ export class Execution {
     });
   }
 
-  /** Entries of a long transaction, as many as the log takes now and the turn allows. */
+  /** Appends a long transaction's entries until the log is full or the time slice ends. */
   #append(finished: Appending): void {
     const until = this.#clock.now() + TURN_MS;
     this.#isFilled = finished.next !== null;
@@ -246,12 +244,12 @@ export class Execution {
       const entry = finished.next;
       finished.next = nextOf(finished.entries);
       this.#add(entry, []);
-      // The machine may have failed, which has ended everything here.
+      // A state machine failure in `#add` may have stopped execution.
       if (this.#finished !== finished) return;
       if (this.#clock.now() >= until) break;
     }
     if (finished.next !== null) {
-      // Without room in the log there is nothing to do before the next commit, which brings a turn.
+      // If the log is full, the next commit schedules another attempt.
       if (this.#core.refusal === null) this.#rest();
       return;
     }
@@ -259,10 +257,10 @@ export class Execution {
     this.#end(finished.outcome);
   }
 
-  /** All that a thread has changed is in the log. */
+  /** Continues or completes the long command once the worker's changes are in the log. */
   #end({ result, transaction: state }: Finished): void {
     const long = this.#long;
-    assert(long !== null, () => 'A thread has executed a command that nobody gave it');
+    assert(long !== null, () => 'A worker thread finished, but no long command is pending');
     if (result === null) {
       this.#finish();
       return;
@@ -271,7 +269,7 @@ export class Execution {
     const { transaction, done } = long;
     if (transaction !== undefined) transaction.state = state;
     if (state === 'open') this.#open = transaction ?? null;
-    // It stands on all that is in the log, and is true once that is committed.
+    // The result depends on all entries in the log, so report it only once they are committed.
     const { currentTerm, last: index } = this.#core;
     if (index <= this.#machine.applied) {
       done({ kind: 'applied', index, result });
@@ -285,7 +283,7 @@ export class Execution {
     const accepted = this.#core.propose([data]);
     assert(accepted.ok, () => 'The log refused an entry that it had room for');
     if (executed.length > 0) this.#proposals.accepted(executed, accepted.first, accepted.term);
-    // If this fails, the replica is closed, and has to know who waits.
+    // Call this last: a failure closes the replica, which must then notify the waiting commands.
     this.#machine.added(accepted.first, data);
   }
 }

@@ -33,10 +33,10 @@ export interface TestGroupOptions {
 /** Replicas of one group over a network and journals in memory, driven by one clock. */
 export class TestGroup {
   readonly clock: ManualClock = new ManualClock();
-  /** Where copies of the state are. */
+  /** The disk that holds snapshots. */
   readonly disk: MemoryDisk = new MemoryDisk();
   readonly nodes: ReadonlyMap<NodeId, TestNode>;
-  /** Messages it says yes to are lost. */
+  /** Messages for which this returns true are dropped. */
   loses: (message: Message) => boolean = () => false;
 
   constructor(ids: readonly NodeId[], options: Partial<TestGroupOptions> = {}) {
@@ -54,7 +54,7 @@ export class TestGroup {
     return must(this.nodes.get(id), () => `There is no node ${id}`);
   }
 
-  /** Has `id` elected, when nobody leads yet. */
+  /** Elects `id` in a group that has no leader yet. */
   lead(id: NodeId): TestNode {
     const node = this.node(id);
     node.replica.raft.standSoon();
@@ -62,7 +62,7 @@ export class TestGroup {
     return node;
   }
 
-  /** Loses what `id` says and hears, and waits until another node leads. */
+  /** Isolates `id` and waits until another node is the leader. */
   replace(id: NodeId): TestNode {
     this.loses = ({ from, to }) => from === id || to === id;
     const others = [...this.nodes.values()].filter((node) => node !== this.node(id));
@@ -73,7 +73,7 @@ export class TestGroup {
     );
   }
 
-  /** Loses nothing any more, and waits until all have the same state. */
+  /** Stops dropping messages and waits until all nodes have the same state. */
   heal(): void {
     this.loses = () => false;
     const machines = [...this.nodes.values()].map(({ machine }) => machine);
@@ -100,7 +100,7 @@ export class TestGroup {
   }
 }
 
-/** One replica, its machine, and what it told its node. */
+/** One replica with its state machine and the events it reported. */
 export class TestNode {
   readonly machine: CountingMachine;
   readonly replica: Replica;
@@ -155,7 +155,7 @@ export class TestNode {
     this.#tick();
   }
 
-  /** Has a command executed; the list gets its outcomes, which must be one. */
+  /** Proposes a command. The returned list should receive exactly one outcome. */
   propose(run: Pending['run'], timeoutMs = 10_000): string[] {
     const outcomes: string[] = [];
     const deadline = this.#clock.now() + timeoutMs;
@@ -163,7 +163,7 @@ export class TestNode {
     return outcomes;
   }
 
-  /** Has a command executed that may leave `transaction` open, or goes on with it. */
+  /** Proposes a command that opens or continues `transaction`. */
   converse(transaction: Transaction, names: readonly string[]): string[] {
     const outcomes: string[] = [];
     const pending: Pending = {
@@ -177,12 +177,12 @@ export class TestNode {
     return outcomes;
   }
 
-  /** Counts `name` up. */
+  /** Increments the counter `name`. */
   count(name: string, timeoutMs?: number): string[] {
     return this.propose(this.machine.count(name), timeoutMs);
   }
 
-  /** Waits for a linearizable read; the list gets what was committed then. */
+  /** Starts a linearizable read. The returned list receives its result. */
   read(timeoutMs = 10_000): (ReadOutcome['kind'] | CountingMachine['counts'])[] {
     const seen: (ReadOutcome['kind'] | CountingMachine['counts'])[] = [];
     this.replica.read(this.#clock.now() + timeoutMs, ({ kind }) => {
@@ -207,7 +207,7 @@ export class TestNode {
           this.replica.drain();
         });
       },
-      // As a node does, which stops as a whole.
+      // Stop on a fatal error, as a real node does.
       fatal: () => {
         this.replica.close();
       },
@@ -229,7 +229,7 @@ export class TestNode {
   }
 }
 
-/** An outcome in a word, with the result of what was applied. */
+/** Formats an outcome as short text, including the result if it was applied. */
 export function describe(outcome: ProposalOutcome): string {
   switch (outcome.kind) {
     case 'applied':

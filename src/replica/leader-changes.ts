@@ -6,11 +6,11 @@ import type { Term } from '../raft/entry.ts';
 export class LeaderChanges {
   /** How often this node has stood for election. */
   elections = 0;
-  /** How often a node began to lead. */
+  /** The number of leader changes seen. */
   count = 0;
   readonly #clock: Clock;
   readonly #waits = new Set<() => void>();
-  /** Of the newest leader that was known. */
+  /** The term of the latest known leader. */
   #term: Term;
 
   constructor(clock: Clock, term: Term) {
@@ -25,7 +25,7 @@ export class LeaderChanges {
   note(before: Leadership, { term, role, leader }: Leadership): void {
     const stands = role === 'candidate' || role === 'leader';
     if (stands && term > before.term) this.elections++;
-    // A term has one leader.
+    // Count each term once, because a term has at most one leader.
     if (leader === null || term <= this.#term) return;
     this.#term = term;
     this.count++;
@@ -40,7 +40,7 @@ export class LeaderChanges {
   wake(): void {
     for (const done of this.#waits) {
       this.#clock.defer(() => {
-        // Not when the wait ended meanwhile: a write that is tried again twice happens twice.
+        // Skip cancelled waits: retrying a write twice would execute it twice.
         if (this.#waits.delete(done)) done();
       });
     }

@@ -6,7 +6,7 @@ import type { Entry, Index } from '../raft/entry.ts';
 import type { MemoryDisk } from '../storage/memory-disk.ts';
 import type { Finished, Machine, SnapshotOutcome } from './machine.ts';
 
-/** A machine that stands at one place and does nothing. */
+/** A state machine that stays at one index and does nothing. */
 export class IdleMachine implements Machine {
   readonly digest: string = '';
   readonly hasChanges: boolean = false;
@@ -35,17 +35,17 @@ export class IdleMachine implements Machine {
   }
 }
 
-/** What an entry of a `CountingMachine` says. */
+/** The content of a `CountingMachine` log entry. */
 interface Change {
   /** Digest of the state that its commands were executed on. */
   readonly base: string;
-  /** Its place in its transaction, whose entries take effect with the last. */
+  /** The entry's position in its transaction, which takes effect with its last entry. */
   readonly part: number;
   readonly parts: number;
   readonly counts: Readonly<Record<string, number>>;
 }
 
-/** What a copy of the state holds. */
+/** The content of a snapshot. */
 interface Copy {
   readonly applied: Index;
   readonly digest: string;
@@ -59,28 +59,28 @@ interface Copy {
 export class CountingMachine implements Machine {
   applied: Index = 0;
   digest = '';
-  /** What readers see. */
+  /** The committed counters, as readers see them. */
   counts: Readonly<Record<string, number>> = {};
   /** How often the state was made durable. */
   persists = 0;
-  /** How often it was told that this node does not lead any more. */
+  /** The number of `follow` calls. */
   follows = 0;
-  /** What is on the disk is not what was written there. */
+  /** Set this to simulate disk corruption. */
   isDamaged = false;
   onFatal: (error: Error) => void = () => {};
   onDamaged: () => void = () => {};
   readonly #disk: Pick<MemoryDisk, 'replace' | 'readAll'>;
-  /** What the leader executed beyond `counts`. */
+  /** The leader's uncommitted counter values. */
   #newest: Record<string, number> = {};
-  /** Digest of the state with all of that. */
+  /** Digest of the state including uncommitted changes. */
   #head = '';
-  /** What was executed since the last `seal`. */
+  /** The changes since the last `seal`. */
   #changes: Record<string, number> = {};
   /** Entries in the log that are not committed. */
   #added: { readonly index: Index; readonly text: string }[] = [];
-  /** What the entries of a transaction said until now. */
+  /** The changes collected from the entries of an incomplete transaction. */
   #open: Record<string, number> = {};
-  /** What the long command counts. */
+  /** The counters that the long command increments. */
   #slow: readonly string[] = [];
   #finish: ((outcome: Finished) => void) | null = null;
 
@@ -88,14 +88,14 @@ export class CountingMachine implements Machine {
     this.#disk = disk;
   }
 
-  /** For `Pending.run`: counts one up and gives the new count. */
+  /** Returns a `Pending.run` that increments a counter and returns the new count. */
   count(name: string): () => Uint8Array {
     return () => encodeText(String(this.#count(name)));
   }
 
   /**
-   * For `Pending.run`: takes too long, counts each of `names` up with an entry of its own. Without
-   * any, it leaves a transaction open.
+   * Returns a `Pending.run` for a long command that increments each of `names` in a separate entry.
+   * With no names, the command leaves a transaction open.
    */
   countSlowly(...names: readonly string[]): () => null {
     return () => {
@@ -104,12 +104,12 @@ export class CountingMachine implements Machine {
     };
   }
 
-  /** Whether a thread is at work. */
+  /** Whether a long command is running. */
   get isBusy(): boolean {
     return this.#finish !== null;
   }
 
-  /** The thread is done. */
+  /** Completes the running long command. */
   finishLong(): void {
     const done = this.#finish;
     assert(done !== null, 'no thread is at work');
@@ -198,7 +198,7 @@ export class CountingMachine implements Machine {
   *#entries(names: readonly string[]): Iterable<Uint8Array> {
     const { follows } = this;
     for (const [at, name] of names.entries()) {
-      assert.equal(this.follows, follows, 'this node does not lead any more');
+      assert.equal(this.follows, follows, 'this node is not the leader any more');
       this.#count(name);
       yield this.#entry(at + 1, names.length);
     }

@@ -1,16 +1,17 @@
 import type { Entry, Index } from '../raft/entry.ts';
 
 /**
- * A database as the driver sees it. The leader executes commands on the newest state and puts what
- * they changed into the log; an entry takes effect for readers, here and on every other node, when
- * it is committed. So commands run once, and nothing about them has to be deterministic.
+ * The state machine interface through which a replica uses a database. The leader executes commands
+ * on the newest state and logs their changes. An entry becomes visible to readers on each node once
+ * it is committed. Commands run only once, so they need not be deterministic.
  *
- * On the leader, in each turn: commands run (`Pending.run`, which belongs to the owner of the
- * machine), `seal` gives the entry that holds all they changed, `added` tells its place in the log.
- * A failure of the environment (disk, memory) goes to `onFatal` and ends the node.
+ * For each batch, the leader runs the commands (`Pending.run`), calls `seal` to get one entry with
+ * their changes, and calls `added` with the entry's log index.
+ *
+ * A disk or memory failure is reported to `onFatal` and stops the node.
  */
 export interface Machine {
-  /** Index of the last entry that `apply` has taken. */
+  /** Index of the last applied entry. */
   readonly applied: Index;
 
   /** Digest of all entries up to `applied`: equal on all nodes at equal indexes. */
@@ -19,59 +20,59 @@ export interface Machine {
   /** Something was changed since the last `seal`. */
   readonly hasChanges: boolean;
 
-  /** The entry of everything executed since the last call; also when that changed nothing. */
+  /** Returns a log entry with all changes since the last call, even if there are none. */
   seal(): Uint8Array;
 
-  /** The entry `data`, made here, is in the log at `index`, and not committed yet. */
+  /** Reports that the locally created entry `data` was appended at `index`, uncommitted. */
   added(index: Index, data: Uint8Array): void;
 
   /**
-   * Executes what takes too long for the event loop, on a thread: the command whose `run` gave
-   * null. Nothing else is executed until `done`, which gives the entries of its transaction. They
-   * take effect with the last one. After `follow` it is not called any more.
+   * Runs the command whose `run` returned null on a worker thread. No other command runs until
+   * `done` receives the transaction's entries, which take effect together with the last one. `done`
+   * is not called after `follow`.
    */
   finish(done: (outcome: Finished) => void): void;
 
-  /** This node does not lead any more: drops every effect that is not committed. */
+  /** Discards all uncommitted changes. Called when this node loses leadership. */
   follow(): void;
 
   /**
-   * Takes committed entries, the normal ones of a range that ends at `through`. False when the
-   * state turned out to be damaged: then nothing works until `restore`.
+   * Applies the committed `normal` entries of a range that ends at `through`. Returns false if the
+   * state is damaged; it is then unusable until `restore`.
    */
   apply(entries: readonly Entry[], through: Index): boolean;
 
-  /** Makes the state survive a power loss; tells the index that is now safe. */
+  /** Makes the state durable and calls `done` with the durable index. */
   persist(done: (durable: Index) => void): void;
 
-  /** Writes a copy of the state to the new file `path`, durably; tells the index it stands for. */
+  /** Durably writes a snapshot to the new file `path` and calls `done` with its index. */
   snapshot(path: string, done: (outcome: SnapshotOutcome) => void): void;
 
-  /** Replaces the state, durably, by the copy in `path`; tells its index. */
+  /** Durably replaces the state with the snapshot in `path` and calls `done` with its index. */
   restore(path: string, done: (applied: Index) => void): void;
 
-  /** Set by the driver before the first call. */
+  /** Called on a fatal error. The replica sets it before using the machine. */
   onFatal: (error: Error) => void;
 
-  /** Set by the driver: something on the disk is not what was written there. */
+  /** Called when corruption is found on disk. Set by the replica. */
   onDamaged: () => void;
 
-  /** Finishes what is under way and closes files and threads. */
+  /** Finishes running work and closes files and threads. */
   close(): Promise<void>;
 }
 
-/** What a command that ran on a thread gives. */
+/** The output of a command that ran on a worker thread. */
 export interface Finished {
-  /** Of its transaction, in order; none when it changed nothing. Made as the log has room. */
+  /** The transaction's log entries, in order and generated lazily; empty if nothing changed. */
   readonly entries: Iterable<Uint8Array>;
-  /** Null: it is not complete, and `finish` has to be called again after these entries. */
+  /** Null if the command is incomplete: call `finish` again after appending the entries. */
   readonly result: Uint8Array | null;
   readonly transaction: TransactionState;
 }
 
 /**
- * What has become of the transaction of a client that sends its commands one by one. While it is
- * `open`, nothing but its own commands is executed. `lost`: it ended without the client's doing.
+ * The state of a client's interactive transaction. While it is `open`, only its own commands are
+ * executed. `lost` means that it was aborted without the client asking.
  */
 export type TransactionState = 'none' | 'open' | 'lost';
 

@@ -1,28 +1,28 @@
 import { Histogram } from '../base/histogram.ts';
 
 /**
- * What a node counts about all of its groups together, since it started: a group that sleeps takes
- * nothing with it. Whoever does something counts it here; `quorlite_…` in docs/monitoring.md.
+ * Counters since node start, summed over all groups so that they survive unloading a group. They
+ * are exported as the `quorlite_…` metrics in docs/monitoring.md.
  */
 export class Measures {
-  /** Requests that SQLite has executed, waiting for a thread included. */
+  /** Execution times of SQLite requests, including the wait for a thread. */
   readonly reads: Histogram = new Histogram();
   readonly writes: Histogram = new Histogram();
-  /** From the place of an entry in the leader's log until it is committed and applied there. */
+  /** Time from appending an entry on the leader until it is committed and applied there. */
   readonly commits: Histogram = new Histogram();
   /** Reads of chains that needed no other node, and those that waited for the tail. */
   readonly chainReads: Record<'clean' | 'dirty', number> = { clean: 0, dirty: 0 };
   /** Messages that asked a tail for the committed version. */
   versionQueries = 0;
-  /** Times that a state was made durable, and that the log became shorter by that. */
+  /** The number of checkpoints, and how many of them shortened the log. */
   checkpoints = 0;
   compactions = 0;
-  /** Copies of a state that another node took, and that this node took from another. */
+  /** The number of snapshots sent to other nodes and installed from other nodes. */
   copiesSent = 0;
   copiesInstalled = 0;
   /**
-   * Nodes that asked to be let in, and members that came back after their connection had ended. Of
-   * these, some had the addresses that they had before, and some had others.
+   * `joins` counts join requests and member reconnections. The next two counters split the
+   * reconnections by whether the member's addresses stayed the same.
    */
   joins = 0;
   joinsOfMembers = 0;

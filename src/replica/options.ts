@@ -7,41 +7,41 @@ import type { Core, CoreMessage } from './core.ts';
 import type { Machine } from './machine.ts';
 import type { Measures } from './measures.ts';
 
-/** What a replica needs of the process it lives in. */
+/** The host operations and callbacks that a replica uses. */
 export interface ReplicaPort {
   /** Queues a message for another member's core. */
   send(message: CoreMessage): void;
   append(group: GroupId, write: Write, done: () => void): void;
-  /** Asks for a turn of this replica soon. */
+  /** Asks the host to call this replica's `drain` soon. */
   schedule(): void;
   /** The node must stop: its disk or its state cannot be trusted. */
   fatal(error: Error): void;
-  /** A client reads from a chain: its lease must be kept up. */
+  /** Renews the chain's lease if necessary, because a client is reading. */
   needLease?(): void;
   onLeadership(leadership: Leadership): void;
   onConfig(config: Config): void;
-  /** This node began or ceased to be one that may have lost entries. */
+  /** Called when the local log may have lost acknowledged entries, and when it is repaired. */
   onRecovering(recovering: boolean): void;
-  /** A follower needs a state this log no longer leads to. */
+  /** Called when a follower needs entries that were removed from the log. */
   onSnapshotNeeded(request: SnapshotRequest): void;
   /** The state is damaged: nothing is applied or read until `replaceState`. */
   onDamaged(): void;
   onProtocolError(from: NodeId, reason: string): void;
 }
 
-/** What a replica is made of, and how it behaves. */
+/** The dependencies and settings of a replica. */
 export interface ReplicaOptions {
   readonly group: GroupId;
   readonly core: Core;
   readonly machine: Machine;
   readonly clock: Clock;
   readonly port: ReplicaPort;
-  /** Of the node. */
+  /** The metrics shared by all groups of the node. */
   readonly measures: Measures;
   readonly electionTimeoutMs: number;
   readonly compactBytes: number;
   readonly persist: PersistOptions;
   readonly trailingBytes: number;
-  /** The machine has no state: this replica never executes, and leads only to hand over. */
+  /** A witness has no data and executes no commands. If elected, it transfers leadership. */
   readonly isWitness: boolean;
 }

@@ -1,25 +1,25 @@
 import type { NodeId } from '../base/ids.ts';
 import type { Index } from '../raft/entry.ts';
 
-/** What became of something that was proposed. */
+/** The outcome of a proposed command. */
 export type ProposalOutcome =
   /** Committed and applied here; with `isEarly`, maybe only stored here. */
   | { readonly kind: 'applied'; readonly index: Index; readonly result: Uint8Array }
-  /** Nothing was done. `leader` is who to ask instead, when known. */
+  /** The command had no effect. `leader` is the node to retry on, if known. */
   | { readonly kind: 'refused'; readonly reason: RefusalReason; readonly leader: NodeId | null }
-  /** Another leader's entry took its place: nothing was done, nothing will be. */
+  /** Another leader overwrote the entry, so the command will never take effect. */
   | { readonly kind: 'superseded' }
-  /** It may be applied later, or never. */
+  /** The command may or may not take effect. */
   | { readonly kind: 'unknown'; readonly reason: string };
 
-/** Why nothing was done. */
+/** The reason why a command was rejected. */
 export type RefusalReason =
   | 'not-leader'
-  /** The transaction that it was to go on with is not open any more. */
+  /** The command's transaction is no longer open. */
   | 'ended'
   | 'transferring'
   | 'overloaded'
-  /** Another write went on for so long that this one was not begun in time. */
+  /** The command timed out in the queue behind another write. */
   | 'busy'
   | 'removed'
   /** The chain has fewer members than its minimum. */
@@ -30,7 +30,7 @@ export type RefusalReason =
   | 'not-ready'
   | 'invalid';
 
-/** What became of a wait for a read index. */
+/** The outcome of waiting for a read index. */
 export type ReadOutcome =
   /** Everything committed before the read began is applied here. */
   | { readonly kind: 'ready'; readonly index: Index }

@@ -18,7 +18,7 @@ function entryAt(index: number, term: number): Entry {
   return { index, term, kind: 'normal', data: NO_BYTES };
 }
 
-/** Something that was executed, with its result, and waits for entry `index` of `term`. */
+/** Registers an executed command that waits for entry `index` of `term`. */
 function executed(
   proposals: Proposals,
   at: { readonly index: number; readonly term: number; readonly deadline?: number },
@@ -45,7 +45,7 @@ function waiting(proposals: Proposals, deadline = 1000): string[] {
   return outcomes;
 }
 
-test('applied() answers everybody whose entry it is with their own result', () => {
+test('applied() answers each command of the entry with its own result', () => {
   const proposals = makeProposals();
   const outcomes = executed(proposals, { index: 5, term: 2 }, 'one', 'two');
   assert.equal(proposals.outstanding, 2);
@@ -56,14 +56,14 @@ test('applied() answers everybody whose entry it is with their own result', () =
   assert.equal(proposals.outstanding, 0);
 });
 
-test('applied() tells a waiter that another term took its index: nothing was done', () => {
+test('applied() reports a command as superseded if another term took its index', () => {
   const proposals = makeProposals();
   const outcomes = executed(proposals, { index: 5, term: 2 }, 'one');
   proposals.applied(entryAt(5, 3));
   assert.deepEqual(outcomes, ['superseded']);
 });
 
-test('take() gives what waits in its order, with what was put back first', () => {
+test('take() returns queued commands in order, starting with those put back', () => {
   const proposals = makeProposals();
   for (const deadline of [1, 2, 3]) waiting(proposals, deadline);
   const taken = proposals.take();
@@ -88,14 +88,14 @@ test('expire() reports unknown, once, and a late entry is not answered again', (
   assert.equal(proposals.outstanding, 0);
 });
 
-test('expire() refuses what was not executed in time', () => {
+test('expire() rejects commands that were not executed in time', () => {
   const proposals = makeProposals();
   const [late, patient] = [waiting(proposals, 100), waiting(proposals, 200)];
   proposals.expire(100);
   assert.deepEqual([late, patient, proposals.waiting], [['refused busy'], [], 1]);
 });
 
-test('bound() brings deadlines forward when leadership ends, and never back', () => {
+test('bound() shortens deadlines when leadership ends, and never extends them', () => {
   const proposals = makeProposals();
   const early = executed(proposals, { index: 5, term: 2, deadline: 50 }, 'one');
   const late = executed(proposals, { index: 6, term: 2, deadline: 5000 }, 'two');
@@ -106,7 +106,7 @@ test('bound() brings deadlines forward when leadership ends, and never back', ()
   assert.deepEqual(late, ['unknown']);
 });
 
-test('bound() ends when this node leads again: what is in its log will be known', () => {
+test('the limit set by bound() is lifted when this node is the leader again', () => {
   const proposals = makeProposals();
   const former = executed(proposals, { index: 5, term: 2 }, 'one');
   proposals.bound(100);
@@ -117,7 +117,7 @@ test('bound() ends when this node leads again: what is in its log will be known'
   assert.deepEqual(former, ['unknown']);
 });
 
-test('skipped() reports unknown for what a snapshot covered, and leaves the rest', () => {
+test('skipped() reports an unknown outcome only for entries that a snapshot covered', () => {
   const proposals = makeProposals();
   const covered = executed(proposals, { index: 5, term: 2 }, 'one');
   const beyond = executed(proposals, { index: 6, term: 2 }, 'two');
@@ -125,7 +125,7 @@ test('skipped() reports unknown for what a snapshot covered, and leaves the rest
   assert.deepEqual([covered, beyond], [['unknown'], []]);
 });
 
-test('close() refuses what was not executed yet and calls the rest unknown', () => {
+test('close() rejects queued commands and reports an unknown outcome for the rest', () => {
   const proposals = makeProposals();
   const known = executed(proposals, { index: 5, term: 2 }, 'one');
   const inbox = waiting(proposals);
@@ -133,7 +133,7 @@ test('close() refuses what was not executed yet and calls the rest unknown', () 
   assert.deepEqual([known, inbox], [['unknown'], ['refused stopping']]);
 });
 
-test('accepted() answers who still waits at an index from an earlier term of this leader', () => {
+test('accepted() answers commands from an earlier term that wait at the same index', () => {
   const proposals = makeProposals();
   const first = executed(proposals, { index: 5, term: 2 }, 'one');
   const third = executed(proposals, { index: 5, term: 4 }, 'two');

@@ -4,21 +4,21 @@ import type { Entry, Index, Term } from '../raft/entry.ts';
 import type { TransactionState } from './machine.ts';
 import type { ProposalOutcome } from './outcome.ts';
 
-/** A client's transaction over several commands, for as long as the client knows of it. */
+/** A client transaction that spans several commands. */
 export interface Transaction {
   /** Kept up to date by the replica. */
   state: TransactionState;
 }
 
-/** A command for the leader to execute, and who waits for it. */
+/** A command for the leader to execute, with its completion callback. */
 export interface Pending {
   /**
-   * Executes it on the newest state of the machine and returns its result; null when it takes too
-   * long for the event loop, and `Machine.finish` must bring it to its end. A command without `run`
-   * only takes a place in the log.
+   * Executes the command on the newest state and returns its result. Returns null if it is too slow
+   * for the event loop and `Machine.finish` must complete it. If `run` itself is null, the command
+   * only adds a log entry.
    */
   readonly run: (() => Uint8Array | null) | null;
-  /** What it may leave open, or goes on with; missing: it is complete by itself. */
+  /** The transaction that this command may open or continue; absent for a standalone command. */
   readonly transaction?: Transaction;
   /** On a chain: answer once the entry is on the head's disk. It may be lost after that. */
   readonly isEarly?: boolean | undefined;
@@ -27,7 +27,7 @@ export interface Pending {
   readonly done: (outcome: ProposalOutcome) => void;
 }
 
-/** A command that was executed; its result is true once its entry is committed. */
+/** An executed command. Its result is valid only once its entry is committed. */
 export interface Executed extends Pick<Pending, 'deadline' | 'done' | 'isEarly'> {
   readonly result: Uint8Array;
 }
@@ -39,9 +39,9 @@ interface Waiters {
 }
 
 /**
- * Commands that wait to be executed, and results that wait for their entry. Everybody is answered
- * exactly once: by the entry that is applied at the index, by the deadline, or by the end of the
- * replica. A change of leader alone decides nothing: the entry may still commit under the next one.
+ * Tracks commands that wait for execution and results that wait for their commit. Each caller is
+ * answered exactly once: when an entry is applied at its index, at its deadline, or when the
+ * replica closes. A leader change alone fails nothing, because the entry may still commit.
  */
 export class Proposals {
   readonly #clock: Pick<Clock, 'now'>;
@@ -49,18 +49,18 @@ export class Proposals {
   readonly #waiters = new Map<Index, Waiters>();
   #inbox: Pending[] = [];
   #owed = 0;
-  /** How many the last turn with any had. */
+  /** The size of the last non-empty batch. */
   #lastTaken = 0;
-  /** Nobody is answered later than this: this node led, and does not any more. */
+  /** An upper limit on all commit deadlines, set when this node loses leadership. */
   #patience = Infinity;
 
-  /** `commits` gets how long each entry took to be applied. */
+  /** `commits` records the time from appending each entry to applying it. */
   constructor(options: { readonly clock: Pick<Clock, 'now'>; readonly commits: Histogram }) {
     this.#clock = options.clock;
     this.#commits = options.commits;
   }
 
-  /** How many outcomes are owed. */
+  /** The number of commands that have not been answered yet. */
   get outstanding(): number {
     return this.#owed + this.#inbox.length;
   }
@@ -70,17 +70,17 @@ export class Proposals {
     return this.#inbox.length;
   }
 
-  /** At most one is on its way, and the last was by itself. */
+  /** Whether at most one command is pending and the last batch had at most one. */
   get isAlone(): boolean {
     return this.#lastTaken <= 1 && this.outstanding <= 1;
   }
 
-  /** Collects for the next turn. */
+  /** Queues a command for the next batch. */
   push(pending: Pending): void {
     this.#inbox.push(pending);
   }
 
-  /** Everything collected since the last call. */
+  /** Removes and returns all queued commands. */
   take(): readonly Pending[] {
     const taken = this.#inbox;
     if (taken.length === 0) return taken;
@@ -89,21 +89,21 @@ export class Proposals {
     return taken;
   }
 
-  /** These were taken too early: they come first the next time. */
+  /** Returns unexecuted commands to the front of the queue. */
   putBack(pending: readonly Pending[]): void {
     this.#inbox = [...pending, ...this.#inbox];
   }
 
-  /** What was executed is in the log, as entry `index` of `term`. */
+  /** Registers executed commands whose changes were appended as entry `index` of `term`. */
   accepted(executed: readonly Executed[], index: Index, term: Term): void {
-    // Who still waits there proposed in an earlier term: that entry may live on elsewhere.
+    // Older waiters at this index are from an earlier term; their entry may survive elsewhere.
     this.#unknown(index, () => true, 'leadership changed twice');
     this.#waiters.set(index, { term, since: this.#clock.now(), executed });
     this.#owed += executed.length;
     this.#patience = Infinity;
   }
 
-  /** What changed nothing is true once entry `index` of `term` is, on which it was executed. */
+  /** Makes a result wait for the existing entry `index` of `term`, on which it depends. */
   join(executed: Executed, index: Index, term: Term): void {
     const waiters = this.#waiters.get(index);
     if (waiters?.term !== term) {
@@ -114,7 +114,7 @@ export class Proposals {
     this.#owed++;
   }
 
-  /** An entry was applied. */
+  /** Answers the commands that wait for the index of this applied entry. */
   applied(entry: Entry): void {
     const waiters = this.#waiters.get(entry.index);
     if (waiters === undefined) return;
@@ -128,7 +128,7 @@ export class Proposals {
     }
   }
 
-  /** The head of the epoch `term` has its entries up to `durable` on its disk. */
+  /** Answers the `isEarly` commands of epoch `term` that the head has stored, up to `durable`. */
   stored(durable: Index, term: Term): void {
     for (const [index, waiters] of this.#waiters) {
       if (index > durable || waiters.term !== term) continue;
@@ -137,7 +137,7 @@ export class Proposals {
     }
   }
 
-  /** The state jumped to `index` by a snapshot: what happened on the way is not known here. */
+  /** Reports an unknown outcome for commands up to `index`, which a snapshot skipped. */
   skipped(index: Index): void {
     for (const waiting of this.#waiters.keys()) {
       if (waiting > index) continue;
@@ -149,12 +149,12 @@ export class Proposals {
     }
   }
 
-  /** Leadership ended: outcomes are waited for no longer than `deadline`. */
+  /** Limits all commit waits to `deadline`. Called when leadership is lost. */
   bound(deadline: number): void {
     this.#patience = deadline;
   }
 
-  /** Reports what has waited too long. */
+  /** Fails the commands whose deadline has passed. */
   expire(now: number): void {
     const late = ({ deadline }: { readonly deadline: number }): boolean =>
       Math.min(deadline, this.#patience) <= now;
@@ -171,7 +171,7 @@ export class Proposals {
     for (const { done } of expired) done({ kind: 'refused', reason: 'busy', leader: null });
   }
 
-  /** The replica ends: nothing more will be known. */
+  /** Rejects queued commands and reports an unknown outcome for executed ones. */
   close(): void {
     for (const { done } of this.take()) done({ kind: 'refused', reason: 'stopping', leader: null });
     for (const index of this.#waiters.keys()) {

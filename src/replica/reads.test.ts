@@ -15,7 +15,7 @@ function ask(reads: Reads, deadline = 1000): ReadOutcome[] {
   return outcomes;
 }
 
-test('take() gives all reads of a turn one context, and none when there are none', () => {
+test('take() returns one context for all queued reads, or null if there are none', () => {
   const reads = new Reads({ retryMs: 500 });
   assert.equal(reads.take(0), null);
   const first = ask(reads);
@@ -26,7 +26,7 @@ test('take() gives all reads of a turn one context, and none when there are none
   assert.deepEqual([first, second], [[{ kind: 'ready', index: 3 }], [{ kind: 'ready', index: 3 }]]);
 });
 
-test('push() gives what ends the read, wherever it waits', () => {
+test('push() returns a function that cancels the read at any stage', () => {
   const reads = new Reads({ retryMs: 500 });
   const outcomes: ReadOutcome[] = [];
   const endWait = reads.push({ deadline: 1000, done: (outcome) => void outcomes.push(outcome) });
@@ -49,7 +49,7 @@ test('D12: confirmed() waits until the index is applied here', () => {
   assert.equal(reads.outstanding, 0);
 });
 
-test('D3: failed() asks again under a new context, and the old one answers nobody', () => {
+test('D3: failed() retries under a new context, and the old context is ignored', () => {
   const reads = new Reads({ retryMs: 500 });
   const outcomes = ask(reads);
   const first = reads.take(0) ?? 0;

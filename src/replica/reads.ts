@@ -18,19 +18,18 @@ interface Confirmed {
 }
 
 /**
- * Linearizable reads on their way: asked, confirmed at an index, served once that index is applied.
- *
- * All reads of a turn share one context. A context is used once and never again (etcd #20418): when
- * an answer may be lost, its reads ask again under a new one, which only makes them fresher.
+ * Tracks linearizable reads. Each batch requests a read index under one request id (the context),
+ * and is served once that index is applied. Contexts are never reused (etcd #20418): if a response
+ * may be lost, the reads retry under a new context.
  */
 export class Reads {
-  /** A question without an answer for this long is asked again. */
+  /** A read index request is retried after this long without a response. */
   readonly #retryMs: number;
   #context = 0;
   #fresh: Waiter[] = [];
   readonly #asked = new Map<number, Batch>();
   #confirmed: Confirmed[] = [];
-  /** How many the last turn with any had. */
+  /** The size of the last non-empty batch. */
   #lastTaken = 0;
 
   constructor(options: { readonly retryMs: number }) {
@@ -45,7 +44,7 @@ export class Reads {
     return count;
   }
 
-  /** At most one is on its way, and the last was by itself. */
+  /** Whether at most one read is pending and the last batch had at most one. */
   get isAlone(): boolean {
     return this.#lastTaken <= 1 && this.outstanding <= 1;
   }
@@ -55,7 +54,7 @@ export class Reads {
     return this.#confirmed.length > 0;
   }
 
-  /** Collects a read for the next turn. Gives what lets it expire, whatever its deadline. */
+  /** Queues a read for the next batch. Returns a function that makes it expire early. */
   push({ deadline, done }: Waiter): () => void {
     const waiter = { deadline, done };
     this.#fresh.push(waiter);
@@ -64,7 +63,7 @@ export class Reads {
     };
   }
 
-  /** The context for everything collected, or null when there is nothing. */
+  /** Batches the queued reads and returns the batch's context, or null if none are queued. */
   take(now: number): number | null {
     if (this.#fresh.length === 0) return null;
     const context = ++this.#context;
@@ -74,7 +73,7 @@ export class Reads {
     return context;
   }
 
-  /** The core gave a context its index; `applied` is the machine's. Returns the count of reads. */
+  /** Records the confirmed read index of a batch. Returns the number of reads in the batch. */
   confirmed(read: ConfirmedRead, applied: Index): number {
     const batch = this.#asked.get(read.context);
     if (batch === undefined) return 0;
@@ -84,7 +83,7 @@ export class Reads {
     return batch.waiters.length;
   }
 
-  /** The core will not answer this context: its reads ask again at the next turn. */
+  /** Requeues the reads of a batch whose read index request failed. */
   failed(context: number): void {
     const batch = this.#asked.get(context);
     if (batch === undefined) return;
@@ -92,7 +91,7 @@ export class Reads {
     this.#fresh.push(...batch.waiters);
   }
 
-  /** The machine reached `applied`. */
+  /** Serves the reads that wait for indexes up to `applied`. */
   applied(applied: Index): void {
     if (this.#confirmed.length === 0) return;
     const waiting: Confirmed[] = [];
@@ -103,7 +102,7 @@ export class Reads {
     this.#confirmed = waiting;
   }
 
-  /** Ends reads that waited too long, and asks again those whose answer seems lost. */
+  /** Times out overdue reads and requeues unanswered ones. Returns whether any are queued. */
   expire(now: number): boolean {
     const alive = (waiter: Waiter): boolean => {
       if (waiter.deadline > now) return true;
@@ -128,7 +127,7 @@ export class Reads {
     return this.#fresh.length > 0;
   }
 
-  /** Everything asked so far is asked again: the leader changed. */
+  /** Requeues all unconfirmed reads after a leader change. Returns whether any are queued. */
   askAgain(): boolean {
     for (const context of this.#asked.keys()) this.failed(context);
     return this.#fresh.length > 0;

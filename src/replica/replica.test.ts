@@ -6,7 +6,7 @@ import { TestGroup, type TestNode } from './group.suite.ts';
 
 const ABC = ['a', 'b', 'c'];
 
-/** Takes a copy of the state of `from` over to `to`, as the traffic of snapshots does. */
+/** Copies a snapshot from `from` to `to`, as `SnapshotTraffic` does. */
 function copy(group: TestGroup, from: TestNode, to: TestNode): SnapshotMark {
   const path = '/copy';
   let mark: SnapshotMark | null = null;
@@ -26,7 +26,7 @@ function copy(group: TestGroup, from: TestNode, to: TestNode): SnapshotMark {
   return mark;
 }
 
-test('propose() executes once, and every replica takes what changed', () => {
+test('propose() executes once, and every replica applies the changes', () => {
   const group = new TestGroup(ABC);
   const leader = group.lead('a');
   const outcomes = [leader.count('x'), leader.count('x'), leader.count('y')];
@@ -45,7 +45,7 @@ test('read() sees what was acknowledged before, on every replica', () => {
   assert.deepEqual(seen, [[{ x: 1 }], [{ x: 1 }], [{ x: 1 }]]);
 });
 
-test('waiting counts who waits for a leader, for its answer, or for an entry', () => {
+test('waiting counts the requests that wait for a leader, a read index or an entry', () => {
   const group = new TestGroup(ABC);
   const { replica } = group.node('a');
   const ends = [
@@ -59,7 +59,7 @@ test('waiting counts who waits for a leader, for its answer, or for an entry', (
   assert.equal(replica.waiting, 1);
 });
 
-test('whenLedAnew() tells who waits of a leader, and then that it is ready', () => {
+test('whenLedAnew() fires when a leader is known, and when it is ready', () => {
   const group = new TestGroup(ABC);
   const { replica } = group.node('a');
   const heard: boolean[] = [];
@@ -75,7 +75,7 @@ test('whenLedAnew() tells who waits of a leader, and then that it is ready', () 
   assert.equal(heard.at(-1), true);
 });
 
-test('whenLedAnew() tells nobody whose wait ended when the leader was there already', () => {
+test('whenLedAnew() does not fire if cancelled just after a leader became known', () => {
   const group = new TestGroup(ABC);
   const { replica } = group.lead('a');
   const endWait = replica.whenLedAnew(() => assert.fail('its wait had ended'));
@@ -94,7 +94,7 @@ test('whenLedAnew() tells nobody whose wait ended when the leader was there alre
   group.clock.settle();
 });
 
-test('refuseWrites() lets another node lead that takes them, and refuses none for good', () => {
+test('refuseWrites() moves leadership to a node that accepts writes, and is reversible', () => {
   const group = new TestGroup(ABC);
   const full = [group.lead('a'), group.node('b')];
   for (const { replica } of full.toReversed()) {
@@ -152,7 +152,7 @@ test('a write that the next leader does not have is superseded, and its effects 
 });
 
 for (const how of ['reads', 'applies']) {
-  test(`a machine that ${how} damaged bytes waits for a copy, and goes on`, () => {
+  test(`a machine that ${how} damaged bytes resumes after a snapshot`, () => {
     const group = new TestGroup(ABC);
     const leader = group.lead('a');
     const damaged = group.node('b');
@@ -166,7 +166,7 @@ for (const how of ['reads', 'applies']) {
     group.clock.advance(500);
     assert.deepEqual([counted, damaged.damages, read], [['applied 1'], 1, []]);
     assert.deepEqual(damaged.machine.counts, {});
-    // It may vote, and must not lead.
+    // The damaged node may vote but must not become leader.
     const next = group.replace('a');
     assert.equal(next, group.node('c'));
     next.count('x');
@@ -182,7 +182,7 @@ for (const how of ['reads', 'applies']) {
   });
 }
 
-test('a replica that needs entries which are gone goes on after a copy', () => {
+test('a replica that needs compacted entries continues from a snapshot', () => {
   const group = new TestGroup(ABC, { compactBytes: 2000 });
   const leader = group.lead('a');
   group.loses = ({ from, to }) => from === 'c' || to === 'c';
@@ -221,7 +221,7 @@ test('the outcome of a write is unknown when a copy covers its entry', () => {
   group.heal();
 });
 
-test('close() answers everybody once, and so is answered what is asked after it', () => {
+test('close() answers each pending request once, and later requests are answered too', () => {
   const group = new TestGroup(ABC);
   const { replica, machine } = group.lead('a');
   const node = group.node('a');
@@ -249,7 +249,7 @@ test('close() answers everybody once, and so is answered what is asked after it'
   assert.deepEqual(others.sort(), ['reached', 'reached', 'refused', 'unknown']);
 });
 
-test('close() may come from the first answer of several', () => {
+test('close() may be called from the first of several callbacks', () => {
   const group = new TestGroup(ABC);
   const leader = group.lead('a');
   const { replica, machine } = leader;

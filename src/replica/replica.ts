@@ -18,14 +18,14 @@ import type { ProposalOutcome, ReadOutcome } from './outcome.ts';
 import { type Pending, Proposals } from './proposals.ts';
 import { Reads } from './reads.ts';
 
-/** How often waits are looked through for those that took too long. */
+/** Interval between checks for timed-out requests. */
 const SWEEP_MS = 100;
 
 /**
- * One group on one node: executes commands while it leads, feeds the core, carries its effects out
- * in the safe order, applies what is committed and answers those who wait. All of it happens in
- * turns: what arrives within one turn of the event loop becomes one entry, one write, one sync and
- * one message per follower.
+ * One group on one node. Executes commands while it is the leader, drives the consensus core,
+ * performs the core's I/O in a safe order, applies committed entries and answers callers. Work is
+ * batched in turns: the requests of one event loop iteration become one entry, one write, one sync
+ * and one message per follower.
  */
 export class Replica {
   readonly group: GroupId;
@@ -89,7 +89,7 @@ export class Replica {
     this.#rate();
   }
 
-  /** The core, for code that runs only for groups of Raft. */
+  /** The core as a `Raft`. Must not be used for a chain. */
   get raft(): Raft {
     assert(this.core.protocol === 'raft', () => `Group ${this.group} is a chain`);
     return this.core;
@@ -99,12 +99,12 @@ export class Replica {
     return this.core.protocol === 'chain';
   }
 
-  /** Whether the group is a chain that has other members than this node. */
+  /** Whether the group is a chain that does not include this node. */
   get isOutside(): boolean {
     return this.core.protocol === 'chain' && this.core.isOutside;
   }
 
-  /** Whether this node is known to lack at most `versions` committed entries. Only chains know. */
+  /** Whether this node is at most `versions` committed entries behind. Always false for Raft. */
   isWithin(versions: number): boolean {
     const { core } = this;
     if (core.protocol !== 'chain') return false;
@@ -112,7 +112,7 @@ export class Replica {
     return core.isReadable(this.#options.clock.now()) && core.last - this.applied <= versions;
   }
 
-  /** Index of the last entry in the machine. */
+  /** Index of the last applied entry. */
   get applied(): Index {
     return this.#applier.applied;
   }
@@ -125,7 +125,7 @@ export class Replica {
     return this.#leadership.role === 'leader';
   }
 
-  /** It leads, and has applied everything that was acknowledged before it did. */
+  /** Whether this node is the leader and has applied all entries from earlier terms. */
   get isReady(): boolean {
     return this.#execution.ready;
   }
@@ -135,7 +135,7 @@ export class Replica {
     return this.#leaderChanges.elections;
   }
 
-  /** How often somebody began to lead. */
+  /** The number of leader changes seen. */
   get leaderChanges(): number {
     return this.#leaderChanges.count;
   }
@@ -145,12 +145,12 @@ export class Replica {
     return this.#compaction.logBytes;
   }
 
-  /** Outcomes owed to somebody. */
+  /** The number of unanswered writes and reads. */
   get outstanding(): number {
     return this.#proposals.outstanding + this.#reads.outstanding;
   }
 
-  /** Writes that are executed, or wait for that or for their entry. */
+  /** The number of writes waiting for execution or commit. */
   get writesWaiting(): number {
     return this.#proposals.outstanding;
   }
@@ -161,34 +161,33 @@ export class Replica {
   }
 
   /**
-   * Nobody else's request is on its way here, nor was beside the last one: waiting for company
-   * would only make this one late. (What follows a crowd waits, or each batch would begin with a
-   * turn, and a sync, for its first request alone.)
+   * Whether requests arrive one at a time, so that batching would only add latency. False right
+   * after a larger batch; otherwise the first request of each batch would get its own sync.
    */
   get isAlone(): boolean {
     return this.#proposals.isAlone && this.#reads.isAlone;
   }
 
-  /** Nothing is under way here, and everything that was is durable. */
+  /** Whether no work is in progress and all completed work is durable. */
   get isIdle(): boolean {
     const isUsed = this.outstanding + this.waiting > 0 || !this.#execution.isIdle;
     return !isUsed && !this.#damaged && this.#installed === null && this.core.isSettled;
   }
 
-  /** Has a command executed; `done` is called exactly once, never before this returns. */
+  /** Queues a command. `done` is called exactly once, and never synchronously. */
   propose(pending: Pending): void {
     this.#proposals.push(pending);
     this.#wake();
   }
 
-  /** Has the next command of the transaction executed that the one before it left open. */
+  /** Executes the next command of the open transaction. */
   resume(pending: Pending): void {
     this.#execution.resume(pending);
   }
 
   /**
-   * Waits until everything committed before now is applied here; `done` exactly once. Gives what
-   * ends the wait soon.
+   * Calls `done` exactly once: when all entries committed so far are applied here, or on failure.
+   * Returns a function that makes the wait expire early.
    */
   read(deadline: number, done: (outcome: ReadOutcome) => void): () => void {
     const endWait = this.#reads.push({ deadline, done });
@@ -196,19 +195,19 @@ export class Replica {
     return endWait;
   }
 
-  /** Calls `done` once `index` is applied here. Gives what ends the wait. */
+  /** Calls `done` once `index` is applied here. Returns a cancel function. */
   whenApplied(index: Index, done: () => void): () => void {
     if (index > this.applied && !this.#closed) return this.#appliedWaits.add(index, done);
     this.#options.clock.defer(done);
     return () => {};
   }
 
-  /** Calls `done` once, when another node leads or this one is ready. Gives what ends the wait. */
+  /** Calls `done` when a new leader is known or this one is ready. Returns a cancel function. */
   whenLedAnew(done: () => void): () => void {
     return this.#leaderChanges.wait(done);
   }
 
-  /** Asks for a change of membership; the outcome is that of its entry. */
+  /** Proposes a membership change and calls `done` with the outcome of its log entry. */
   changeConfig(
     change: ConfigChange,
     deadline: number,
@@ -240,13 +239,13 @@ export class Replica {
     return outcome;
   }
 
-  /** Takes or refuses new writes (a full disk). Who refuses them lets another node lead. */
+  /** Sets whether writes are rejected (disk full). A leader then tries to transfer leadership. */
   refuseWrites(refuse: boolean): void {
     this.#execution.refuses = refuse;
     this.#port.schedule();
   }
 
-  /** A message of another member's core. */
+  /** Handles a consensus message from another member. */
   onMessage(message: CoreMessage): void {
     if (this.#closed) return;
     deliver(this.core, message, this.#options.clock.now());
@@ -263,7 +262,7 @@ export class Replica {
     return this.#damaged;
   }
 
-  /** Time passed. */
+  /** Advances the core's timers, request timeouts and periodic compaction. */
   tick(now: number): void {
     if (this.#closed) return;
     this.core.tick(now);
@@ -275,13 +274,13 @@ export class Replica {
     this.#compaction.tick(now);
   }
 
-  /** When `tick` has something to do. */
+  /** Returns the time at which `tick` must next be called. */
   deadline(): number {
     const sweepAt = this.outstanding > 0 ? this.#sweepAt : Infinity;
     return Math.min(this.core.deadline(), sweepAt, this.#compaction.deadline);
   }
 
-  /** One turn: executes what gathered, feeds the core and carries out what it asks. */
+  /** Runs one turn: executes queued commands, starts queued reads and performs the core's I/O. */
   drain(): void {
     if (this.#closed) return;
     this.#rate();
@@ -296,7 +295,7 @@ export class Replica {
     }
     const effects = this.core.takeEffects();
     if (effects === null) return;
-    // Entering the recovering mode is written down before the write beside it.
+    // The journal must record recovery mode before the log write from the same effects.
     if (effects.recovering !== null) this.#port.onRecovering(effects.recovering);
     this.#carry.carry(effects);
     this.#interpret(effects);
@@ -311,16 +310,16 @@ export class Replica {
     this.#compaction.unpin(key);
   }
 
-  /** A transfer of a copy to `peer` ended. */
+  /** Reports the result of a snapshot transfer to `peer`. */
   snapshotStatus(peer: string, ok: boolean): void {
     this.core.snapshotStatus(peer, ok);
     this.#port.schedule();
   }
 
   /**
-   * A complete copy of the state at `mark` is here: lets the log begin after it, if that is news.
-   * `done` is called once it does, durably, with nothing being applied: `replaceState` must follow.
-   * With false the copy is not needed for the log and nothing changed.
+   * Resets the log to start after a received snapshot. Calls `done(true)` once that is durable;
+   * applying is then paused until the caller calls `replaceState`. Calls `done(false)` and changes
+   * nothing if the log does not need the snapshot.
    */
   install(mark: SnapshotMark, done: (accepted: boolean) => void): void {
     if (!this.core.snapshotReceived(mark)) {
@@ -337,7 +336,7 @@ export class Replica {
     this.#applier.pause();
   }
 
-  /** Goes on after `hold` with the state that the machine has, unless it is damaged. */
+  /** Resumes applying entries after `hold`, unless the state is damaged. */
   release(): void {
     if (this.#damaged) return;
     const { applied } = this.#options.machine;
@@ -371,7 +370,7 @@ export class Replica {
     });
   }
 
-  /** Makes the state durable and lets the log forget what it covers; false when nothing to do. */
+  /** Makes the state durable and compacts the log. `done` gets false if no entry was removed. */
   compact(trailingBytes: number, done: (compacted: boolean) => void): void {
     this.#compaction.compact(trailingBytes, done);
   }
@@ -387,7 +386,7 @@ export class Replica {
     this.#endWaits();
   }
 
-  /** What somebody asked gets a turn; after the end it is answered all the same. */
+  /** Schedules the queued requests, or fails them if the replica is closed. */
   #wake(): void {
     if (!this.#closed) this.#port.schedule();
     else {
@@ -400,10 +399,10 @@ export class Replica {
     this.#reads.close();
   }
 
-  /** Stops applying, reading and leading; whoever owns the copies asks for one. */
+  /** Stops applying, reading and leading, and tells the host to request a snapshot. */
   #onDamaged(): void {
     if (this.#damaged || this.#closed) return;
-    // Nobody else has a copy: statements that need the damaged page fail, all others go on.
+    // No other node can repair this one. Keep running: only statements on the damaged page fail.
     if (this.core.config.members.length === 1) return;
     this.#damaged = true;
     this.#applier.pause();
@@ -419,7 +418,7 @@ export class Replica {
     else this.core.setFitness(this.#execution.lacksSpace ? 'limited' : 'fit');
   }
 
-  /** There is no state here to execute commands on. */
+  /** Whether this node has no usable database to execute commands on. */
   get #isUnfit(): boolean {
     return this.#damaged || this.isWitness;
   }
@@ -489,7 +488,7 @@ export class Replica {
     this.#appliedWaits.reached(this.applied);
   }
 
-  /** What reads may see of this state: nothing while it is damaged. */
+  /** The highest index that reads may see, or -1 while the state is damaged. */
   get #readable(): Index {
     return this.#damaged ? -1 : this.applied;
   }

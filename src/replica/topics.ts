@@ -1,6 +1,6 @@
 /**
- * What a note or a call between nodes is about. One list, so that no two layers use one number; a
- * number is never given to another meaning. 6 and 32774 are notes of `src/peer/calls.ts`.
+ * Type numbers of calls (with a response) and notes (one-way) between nodes. A single list prevents
+ * collisions; numbers are never reused. `src/peer/calls.ts` uses 6 and 32774.
  */
 export const TOPIC = {
   /** Call: a piece of a snapshot, answered with the offset wanted next. */
@@ -13,13 +13,13 @@ export const TOPIC = {
   remove: 11,
   /** Call: hand leadership over. */
   transfer: 12,
-  /** Call: write the state of a group down, and say whether it may sleep. */
+  /** Call: persist a group's state and report whether the group may sleep. */
   settle: 14,
   /** Call: let a group sleep. */
   sleep: 15,
   /** Call: the address at which a node serves gRPC. */
   grpcAddress: 16,
-  /** Call: nothing; measures the round trip. */
+  /** Call: an empty request, used to measure the round trip. */
   ping: 13,
   /** Call: a command to execute. */
   propose: 20,
