@@ -5,10 +5,10 @@ import type { DatabaseMachine } from '../machine/machine.ts';
 import { makeChannel, receivePieces } from '../machine/piece-channel.ts';
 import type { Backup, BackupRequest } from './request.ts';
 
-/** Has a thread make a backup of what is committed here. */
+/** Starts a backup of the locally committed data on a worker thread. */
 export type BackUp = DatabaseMachine['backup'];
 
-/** Resolves when the first piece is there: what fails later, ends `pieces` with an error. */
+/** Starts a backup and resolves at its first chunk. Later errors are emitted by `pieces`. */
 export async function beginBackup(
   backUp: BackUp,
   { content, reader }: BackupRequest,

@@ -13,33 +13,33 @@ import { TOPIC } from '../replica/topics.ts';
 import { outsideChain } from './no-data.ts';
 import type { Ask, Questions } from './questions.ts';
 
-/** Another node answers from memory or with one read of its disk. */
+/** Timeout for a request to another node, which needs at most one disk read. */
 const ASK_MS = 5000;
 
-/** Asks a node after which entry it keeps all changes, instead of for those after one. */
+/** A special index that asks a node where its retained change history starts. */
 const OLDEST: Index = -1;
 
 /** A part ends after this many bytes: a compressed megabyte can hold gigabytes of rows. */
 const UNPACKED_BYTES_MAX = 4_194_304;
 
-/** What a client wants to know. */
+/** A client's request for row changes. */
 export interface ChangesRequest {
-  /** The entry after which the changes are wanted; 0: all that are kept; null: those after now. */
+  /** Return changes after this index. 0 means all retained changes; null, only future ones. */
   readonly after: Index | null;
   /** How long to wait for the next change. */
   readonly timeoutMs: number;
   readonly reader?: Reader | undefined;
-  /** As they are stored, without `show`. */
+  /** Return the changes in their stored form, without applying `show`. */
   readonly isStored?: boolean;
 }
 
 /** Turns stored changes into those that clients get. */
 export type ShowChanges = (part: HistoryPart) => Promise<HistoryPart>;
 
-/** What `Changes` needs of its node. */
+/** The dependencies of `Changes`. */
 export interface ChangesOptions {
   readonly replica: Replica;
-  /** Null: this node has no data. */
+  /** The local change history, or null if this node stores no data. */
   readonly kept: KeptChanges | null;
   readonly self: () => NodeId;
   readonly questions: Questions;
@@ -47,7 +47,7 @@ export interface ChangesOptions {
   readonly show?: ShowChanges | undefined;
 }
 
-/** Gives the rows that were changed, from this node or from one that keeps them for longer. */
+/** Reads row changes from this node, or from another node with a longer history. */
 export class Changes {
   readonly #options: ChangesOptions;
 
@@ -58,10 +58,7 @@ export class Changes {
     });
   }
 
-  /**
-   * The next changes, as soon as there are some. Without any when the time is over, or the reader
-   * has left.
-   */
+  /** Waits for the next changes. Returns no records on timeout or if the client disconnects. */
   async read(request: ChangesRequest): Promise<HistoryPart> {
     const { show } = this.#options;
     const part = await this.#read(request);
@@ -84,7 +81,7 @@ export class Changes {
     }
   }
 
-  /** Another node may have given it, before this one has it. */
+  /** Throws if entry `index` does not exist. Catches up first, since this node may be behind. */
   async #checkExists(index: Index): Promise<void> {
     const { replica, clock } = this.#options;
     const kind = await new Promise<string>((resolve) => {
@@ -93,7 +90,7 @@ export class Changes {
       });
     });
     if (kind === 'ready' && index > replica.applied)
-      throw notKept(`there is no entry ${index}: the database is another one than before`);
+      throw notKept(`there is no entry ${index}: the database was replaced`);
   }
 
   #checkKept(): void {
@@ -104,7 +101,7 @@ export class Changes {
     throw notKept('they are not recorded: set "changes" to true for the database');
   }
 
-  /** Everything after the entry that this gives is kept, here or elsewhere. */
+  /** Returns the lowest index after which some node has retained all changes. */
   async #oldest(): Promise<Index> {
     const own = this.#options.kept?.after ?? Infinity;
     if (own === 0) return 0;
@@ -120,7 +117,7 @@ export class Changes {
     return part === null ? this.#askOthers(index) : Promise.resolve(part);
   }
 
-  /** Whether this node gets the entry `index` in time, while somebody wants it. */
+  /** Waits for `index` to be applied. Returns false on timeout or client disconnect. */
   #wait(index: Index, timeoutMs: number, reader: Reader | undefined): Promise<boolean> {
     const { replica, clock } = this.#options;
     if (timeoutMs <= 0) return Promise.resolve(false);
@@ -140,7 +137,7 @@ export class Changes {
     });
   }
 
-  /** One node after the other. */
+  /** Asks the other nodes, one at a time, for the changes after `index`. */
   async #askOthers(index: Index): Promise<HistoryPart> {
     for (const to of this.#others) {
       const part = await this.#ask(to, index);
@@ -151,7 +148,7 @@ export class Changes {
     throw notKept(`the changes after entry ${index} are not kept any more${reason}`);
   }
 
-  /** The leader comes first. */
+  /** The other members, with the leader first. */
   get #others(): readonly NodeId[] {
     const { replica, self } = this.#options;
     const { leader } = replica.leadership;
@@ -161,7 +158,7 @@ export class Changes {
       .sort((a, b) => Number(b === leader) - Number(a === leader));
   }
 
-  /** Null: it does not have them, or does not answer. */
+  /** Requests changes from one node. Returns null if it lacks them or does not respond. */
   #ask(to: NodeId, index: Index): Promise<HistoryPart | null> {
     const body = new ByteWriter(8).varint(index + 1).copy();
     return new Promise((resolve) => {
@@ -180,18 +177,18 @@ export class Changes {
       return;
     }
     const part = replica.damaged || kept === null ? null : kept.read(index);
-    // An entry that this node does not have is none that it can tell about.
+    // This node cannot answer for an index that it has not reached.
     if (part === null || part.through < index) answer('not-kept: not here', NO_BYTES);
     else answer(null, encodePart(part));
   }
 }
 
 function notKept(reason: string): QuorliteError {
-  const remedy = 'Begin with a backup, and go on after the entry that it has';
-  return new QuorliteError('not-kept', `Cannot give the changes: ${reason}. ${remedy}`);
+  const remedy = 'Start from a backup, and continue after its log index';
+  return new QuorliteError('not-kept', `Cannot read the changes: ${reason}. ${remedy}`);
 }
 
-/** The first records of `part`, at least one. */
+/** Decompresses records of `part` up to the size limit, and always at least one. */
 function unpackSome(part: HistoryPart): HistoryPart {
   const records = [];
   let bytes = 0;
@@ -211,7 +208,7 @@ function unpack(record: HistoryPart['records'][number]): HistoryPart['records'][
   return { ...record, compression: 0, bytes };
 }
 
-/** varint through, records. */
+/** Encodes `through` as a varint, followed by the records. */
 function encodePart({ records, through }: HistoryPart): Uint8Array {
   const bytes = encodeRecords(records);
   return new ByteWriter(bytes.length + 8).varint(through).raw(bytes).view();

@@ -10,7 +10,7 @@ import { errorOf, unknownOutcome } from './outcome-errors.ts';
 import type { Ask, Questions } from './questions.ts';
 import { tryAgain } from './try-again.ts';
 
-/** What closing needs of its node. */
+/** The dependencies of `Closing`. */
 export interface ClosingOptions {
   readonly replica: Replica;
   readonly machine: Pick<DatabaseEngine, 'closedBy' | 'setClosedBy'>;
@@ -50,7 +50,7 @@ export class Closing {
       const outcome = await this.#askLeader(body, leftMs);
       if (typeof outcome === 'boolean') return outcome || mayHaveChanged;
       if (clock.now() >= deadline) throw outcome;
-      // Doing it twice has the same effect as doing it once.
+      // The request is idempotent, so it is safe to retry after an unknown outcome.
       mayHaveChanged ||= outcome.code === 'unknown-outcome';
       await new Promise<void>((resolve) => void tryAgain(this.#options, resolve));
     }
@@ -88,7 +88,7 @@ export class Closing {
       run: () => {
         const now = machine.closedBy;
         const opened = by === 0 || by === now ? 0 : now;
-        // Of two groups, the one that began later replaces the database.
+        // If two groups compete to replace the database, the newer one (higher id) wins.
         return Uint8Array.of(Number(machine.setClosedBy(closes ? Math.max(now, by) : opened)));
       },
       done: (outcome) => {

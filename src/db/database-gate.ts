@@ -20,26 +20,26 @@ import type {
 } from './request.ts';
 import type { Verified, VerifyRequest } from './verify.ts';
 
-/** One database takes the place of another within milliseconds, when its node does not die. */
+/** How long a request retries while its database is being replaced (normally milliseconds). */
 const MOVE_MS = 5000;
 const RETRY_MS = 5;
 
-/** What a database says that is on its way out; nothing was done then. */
+/** Errors from a database that is being replaced. They all mean that the request had no effect. */
 const MOVED: ReadonlySet<ErrorCode> = new Set(['moved', 'stopping', 'not-ready']);
 
-/** A group that may sleep. */
+/** The usage tracker and wake function of a group that is unloaded when idle. */
 export interface Sleeper {
   readonly usage: Usage;
-  /** Brings it into memory: `enter` follows. */
+  /** Loads the group into memory, which leads to a call of `enter`. */
   readonly wake: () => void;
 }
 
 /**
- * A database that is not always there. Until its node takes part in a cluster, and after `leave`,
- * every request is refused, and nothing is done. While it sleeps, requests wake it and wait.
+ * A proxy for a database that may be unavailable. It rejects all requests until the node has joined
+ * a cluster, and after `leave`. If the database is asleep, requests wake it and wait.
  */
 export class DatabaseGate implements GroupDatabase {
-  /** Another database will take the place of this one: requests that come too early wait. */
+  /** Whether this database is being replaced. Rejected requests are then retried. */
   isMoving = false;
   readonly #clock: Clock;
   #onEnter: () => void = () => {};
@@ -54,7 +54,7 @@ export class DatabaseGate implements GroupDatabase {
     this.#clock = clock;
   }
 
-  /** The node is open but not part of a cluster; `outside` describes it. */
+  /** Marks the node as open but not yet in a cluster. `outside` supplies the status meanwhile. */
   wait(outside: () => DatabaseStatus): void {
     this.#outside = outside;
     this.#refusal = new QuorliteError(
@@ -63,12 +63,12 @@ export class DatabaseGate implements GroupDatabase {
     );
   }
 
-  /** From now on requests wake the database when it sleeps, and tell that it is used. */
+  /** Makes future requests record their usage and wake the database if it is asleep. */
   maySleep(sleeper: Sleeper): void {
     this.#sleeper = sleeper;
   }
 
-  /** From now on `database` answers. */
+  /** Routes all waiting and future requests to `database`. */
   enter(database: GroupDatabase): void {
     this.#inside = database;
     this.#waking?.resolve(database);
@@ -76,23 +76,23 @@ export class DatabaseGate implements GroupDatabase {
     this.#onEnter();
   }
 
-  /** Calls `done` as soon as requests are not refused any more. */
+  /** Calls `done` as soon as the gate accepts requests. */
   whenReady(done: () => void): void {
     if (this.#inside !== null || this.#sleeper !== null) done();
     else this.#onEnter = done;
   }
 
-  /** The database does not sleep any more. */
+  /** Stops tracking usage, because the database will stay in memory. */
   stayAwake(): void {
     if (this.#inside !== null) this.#sleeper = null;
   }
 
-  /** The database is not in memory any more. */
+  /** Called when the database is unloaded from memory. */
   sleep(): void {
     this.#inside = null;
   }
 
-  /** From now on nothing is answered. */
+  /** Rejects all waiting and future requests with `reason`. */
   leave(reason: QuorliteError): void {
     this.#inside = null;
     this.#sleeper = null;
@@ -101,7 +101,7 @@ export class DatabaseGate implements GroupDatabase {
     this.#waking = null;
   }
 
-  // Hot: without an `async` of their own, which would be three more turns of the microtask queue.
+  // Hot path: these methods are not `async`, which saves three microtasks per request.
   execute(request: WriteRequest): Promise<Reply> {
     return this.#use((database) => database.execute(request));
   }
@@ -199,7 +199,7 @@ export class DatabaseGate implements GroupDatabase {
     }
   }
 
-  /** Asks the next database when the one that is here refuses. */
+  /** Retries a request until the replacement database accepts it or `MOVE_MS` has passed. */
   async #useMoving<T>(run: (database: GroupDatabase) => Promise<T>): Promise<T> {
     const deadline = this.#clock.now() + MOVE_MS;
     for (;;) {

@@ -17,27 +17,24 @@ import type {
 import type { VerifyRequest } from './verify.ts';
 
 /**
- * A replicated database as its users see it: `serve`, the embedded library and the tests.
+ * The interface of a replicated database, used by the servers, the library and the tests.
  *
- * Every promise ends within the time its request gave. Rejections are `QuorliteError`: see
- * `ErrorCode` for which of them mean that nothing happened, and `unknown-outcome` for the one that
- * does not know. Errors of single statements are not rejections: they stand among the results.
+ * Every promise settles within the request's timeout, and rejects only with `QuorliteError`.
+ * `ErrorCode` documents which errors mean that the request had no effect; after `unknown-outcome`
+ * it may have had one. Errors of individual statements are returned among the results.
  */
 export interface Database {
-  /** Runs statements on the leader, from whatever node is asked; committed when it resolves. */
+  /** Runs statements on the leader, forwarding if necessary. Resolves after the commit. */
   execute(request: WriteRequest): Promise<Reply>;
   /** Runs statements that only read. */
   query(request: ReadRequest): Promise<Reply>;
-  /** Rolls back a transaction with which nobody will go on, or lets go of one that only reads. */
+  /** Rolls back a write transaction, or releases a read transaction, that its client abandoned. */
   abandon(transaction: string): void;
-  /**
-   * Whether `query` can answer all of `statements`: SQLite says that none of them writes, nor uses
-   * what `rights` do not allow.
-   */
+  /** Whether `query` can run all `statements`: they are read-only and allowed by `rights`. */
   onlyReads(statements: readonly Statement[], rights?: TableRights): boolean;
-  /** The leader as known here; null when none is. */
+  /** Returns the leader known to this node, or null. */
   leader(): NodeView | null;
-  /** Every member, asked for its reachability; with 0 as it is known here, asking nobody. */
+  /** Lists the members and pings each one. A timeout of 0 skips the pings. */
   nodes(timeoutMs: number): Promise<readonly NodeView[]>;
   readiness(): Readiness;
   /** Resolves when everything committed at the time of the call is applied here. */
@@ -47,14 +44,14 @@ export interface Database {
   transferLeadership(to: NodeId | null, timeoutMs: number): Promise<void>;
   /** Removes a member through the leader; resolves when the change is committed. */
   remove(id: NodeId, timeoutMs: number): Promise<void>;
-  /** Compares the state of all nodes at one index; resolves with what each said. */
+  /** Compares the state of all nodes at one index. Resolves with each node's checksum. */
   verify(
     request: VerifyRequest,
   ): Promise<{ readonly index: number; readonly nodes: readonly NodeChecksum[] }>;
-  /** Begins a backup of one state of the database, from this node's data; nobody waits for it. */
+  /** Starts a consistent backup of this node's data, without blocking other requests. */
   backup(request: BackupRequest): Promise<Backup>;
   /** The rows that were changed after an entry of the log. */
   changes(request: ChangesRequest): Promise<HistoryPart>;
-  /** Makes the state durable and lets the log forget what it covers; false when nothing to do. */
+  /** Makes the state durable and compacts the log. Returns false if no entry was removed. */
   compact(): Promise<boolean>;
 }

@@ -4,47 +4,45 @@ import type { DatabaseSettings } from '../command/database-settings.ts';
 import type { Database } from './database.ts';
 import type { NodeReport } from './report.ts';
 
-/** A database of the cluster, for people. */
+/** The description of a database that clients get. */
 export interface DatabaseInfo {
   readonly name: string;
-  /** Its group's number; with another name or content it gets another one. */
+  /** The group id. It changes when the database is renamed or replaced. */
   readonly id: number;
   readonly settings: DatabaseSettings;
-  /** Its nodes, if it is on a chain. */
+  /** The chain's nodes, if the database uses chain replication. */
   readonly chain?: ChainView;
 }
 
-/** The databases of a cluster by name, as every node has them. */
+/** Finds and manages the databases of a cluster by name. Available on every node. */
 export interface Databases {
-  /** The one that requests without a name are for. */
+  /** The default database, for requests that do not name one. */
   readonly main: Database;
   /**
-   * The database of a name.
-   *
-   * @throws {QuorliteError} `unknown-database`, with the names that there are
+   * Returns the database called `name`.
+   * @throws {QuorliteError} `unknown-database`, listing the existing names
    */
   find(name: string): Promise<Database>;
-  /** Those that this node knows of; nobody is asked. */
+  /** Lists the databases known locally, without contacting other nodes. */
   known(): readonly DatabaseInfo[];
-  /** All that there are now, by name. */
+  /** Catches up with the cluster, then lists all databases, sorted by name. */
   list(timeoutMs: number): Promise<readonly DatabaseInfo[]>;
-  /** Makes an empty one. @throws {QuorliteError} `name-taken`, `invalid-request` */
+  /** Creates an empty database. @throws {QuorliteError} `name-taken`, `invalid-request` */
   create(name: string, timeoutMs: number, settings?: unknown): Promise<DatabaseInfo>;
-  /** Changes some of its settings. @throws {QuorliteError} as `checkSettings` does */
+  /** Changes settings of a database. @throws {QuorliteError} as `checkSettings` does */
   configure(name: string, change: unknown, timeoutMs: number): Promise<DatabaseInfo>;
-  /** Gives another name to a copy of it, and drops it; requests wait meanwhile, or are refused. */
+  /** Renames a database by copying and dropping it. Meanwhile, requests wait or are rejected. */
   rename(name: string, to: string, timeoutMs: number): Promise<void>;
-  /** Makes another database with the content that `name` has now; both go their own ways then. */
+  /** Creates the database `to` as an independent copy of `name`. */
   fork(name: string, to: string): Promise<DatabaseInfo>;
   /**
-   * Puts a SQLite file in the place of the database `name`, or makes one of it. Until all of it is
-   * there and checked, the old content is used.
-   *
-   * @throws {QuorliteError} `invalid-request` when it is no such file, or damaged; `disk-full`
+   * Creates or replaces the database `name` from a SQLite file. The old content stays in use until
+   * the whole file is received and checked.
+   * @throws {QuorliteError} `invalid-request` if the file is invalid or damaged; `disk-full`
    */
   load(name: string, pieces: AsyncIterable<Uint8Array>, reader?: Reader): Promise<DatabaseInfo>;
-  /** What this node counts; null while it is in no cluster. */
+  /** Returns this node's metrics, or null if it is not in a cluster. */
   report(): NodeReport | null;
-  /** Removes it, with all of its data. */
+  /** Deletes a database and all its data. */
   drop(name: string, timeoutMs: number): Promise<void>;
 }

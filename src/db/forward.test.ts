@@ -24,14 +24,14 @@ const READ = { ...COMMON, statementTimeoutMs: 3, level: 'weak' } as const;
 
 const WORK_BYTES = toHex(encodeForwardedWrite(WRITE)).slice(12);
 
-test('the bytes of a forwarded request stay what they are', () => {
+test('a forwarded request has a stable encoding', () => {
   assert.equal(toHex(encodeForwardedWrite(WRITE)), `010402010000${WORK_BYTES}`);
   assert.equal(toHex(encodeForwardedRead(READ)), `0109020100000300000001${WORK_BYTES}`);
   assert.deepEqual(decodeForwardedWrite(encodeForwardedWrite(WRITE)), WRITE);
   assert.deepEqual(decodeForwardedRead(encodeForwardedRead(READ)), READ);
 });
 
-test('a field of a newer node is skipped, unless the request says that it must be known', () => {
+test("an unknown field is skipped, unless the request's version requires it", () => {
   const write = (version: string): Uint8Array =>
     fromHex(`${version}08020100000000ffff${WORK_BYTES}`);
   const read = (version: string): Uint8Array =>
@@ -49,7 +49,7 @@ test('a field of a newer node is skipped, unless the request says that it must b
   }
 });
 
-test('the bytes of a request in a transaction, and of its reply, stay what they are', () => {
+test('a request in a transaction and its reply have a stable encoding', () => {
   const request = { transaction: 'wX@n1', mayStayOpen: true };
   const write = { ...WRITE, ...request };
   assert.equal(toHex(encodeForwardedWrite(write)), `020b0201000001057758406e31${WORK_BYTES}`);

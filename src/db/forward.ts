@@ -7,7 +7,7 @@ import { encodeWork } from '../command/encode.ts';
 import { readKey, type RequestKey, writeKey } from '../command/request-key.ts';
 
 /**
- * What a node asks the leader to do for a client, as bytes of a call:
+ * The wire format of a client request that a node forwards to the leader:
  *
  *     u8     version that a node must know to answer
  *     varint header bytes
@@ -15,14 +15,14 @@ import { readKey, type RequestKey, writeKey } from '../command/request-key.ts';
  *       u32  limit of one statement in ms, 0 for none   (reads)
  *       u8   read level                                 (reads)
  *       u8   1: it may leave a transaction open         (from version 2 on)
- *       text name of the transaction that it goes on with, or empty    (likewise)
- *       u8   1 when the key of the request follows, or 0    (writes, likewise)
+ *       text name of the transaction to continue, or empty    (from version 2 on)
+ *       u8   1 when the key of the request follows, or 0    (writes, from version 2 on)
  *       u8   1: the head of a chain may acknowledge it      (writes; may be missing)
  *       fields of newer nodes
  *     the work (command/layout.ts)
  *
  * A new field goes to the end of the header, where older nodes skip it, and raises VERSION. A
- * request that would be answered wrongly without the field names that version: older nodes refuse.
+ * request that depends on the field carries the new version, so that older nodes reject it.
  *
  * A reply:
  *
@@ -34,23 +34,23 @@ import { readKey, type RequestKey, writeKey } from '../command/request-key.ts';
 /** The newest version that this node knows. */
 const VERSION = 2;
 
-/** The version of requests without fields that must be understood. */
+/** The version sent when a request uses no field that an older node would miss. */
 const VERSION_LEAST = 1;
 
 /**
- * The leader ends a request at its limit, and says so that much later at most. Clients wait for
+ * Extra time allowed for the leader's response to arrive after a request's timeout. Clients allow
  * 250 ms (client/sender.ts).
  */
 export const ANSWER_MS = 200;
 
-/** Where a request belongs to a transaction over several requests. */
+/** The request fields for transactions that span several requests. */
 export interface InTransaction {
-  /** The name of the one that it goes on with; null: none. */
+  /** The name of the transaction to continue, or null. */
   readonly transaction: string | null;
   readonly mayStayOpen: boolean;
 }
 
-/** Work to execute. */
+/** A write forwarded to the leader. */
 export interface ForwardedWrite extends InTransaction {
   readonly work: Work;
   readonly timeoutMs: number;
@@ -58,26 +58,26 @@ export interface ForwardedWrite extends InTransaction {
   readonly isEarly?: boolean;
 }
 
-/** A read to answer. */
+/** A read forwarded to another node. */
 export interface ForwardedRead extends Omit<ForwardedWrite, 'key'> {
   readonly statementTimeoutMs: number;
   readonly level: ReadLevel;
 }
 
-/** What comes back: results in the client's bytes, and the index they stand for. */
+/** The response to a forwarded request: results in the client's format, and their log index. */
 export interface ForwardedReply {
   readonly index: number;
   readonly body: Uint8Array;
-  /** The name of the transaction that is open now; null: none. */
+  /** The name of the transaction left open, or null. */
   readonly transaction: string | null;
 }
 
-/** Bytes of a write. */
+/** Encodes a forwarded write. */
 export function encodeForwardedWrite(write: ForwardedWrite): Uint8Array {
   return encode(write, new ByteWriter(64).u32(write.timeoutMs), write.key);
 }
 
-/** A write, or why this node cannot answer it. */
+/** Decodes a forwarded write. Returns an error if it is malformed or its version is too new. */
 export function decodeForwardedWrite(body: Uint8Array): ForwardedWrite | QuorliteError {
   return decode(body, (header, work) => {
     const timeoutMs = header.u32();
@@ -88,7 +88,7 @@ export function decodeForwardedWrite(body: Uint8Array): ForwardedWrite | Quorlit
   });
 }
 
-/** Bytes of a read. */
+/** Encodes a forwarded read. */
 export function encodeForwardedRead(read: ForwardedRead): Uint8Array {
   const header = new ByteWriter(64).u32(read.timeoutMs).u32(read.statementTimeoutMs);
   return encode(read, header.u8(READ_LEVELS.indexOf(read.level)));
@@ -112,19 +112,19 @@ function encode(
   return writer.blob(header.view()).raw(payload).copy();
 }
 
-/** Whether the reply tells what has become of a transaction. */
+/** Whether the request opens or continues a transaction, so that the reply has a name field. */
 function isTransactional({ transaction, mayStayOpen }: InTransaction): boolean {
   return mayStayOpen || transaction !== null;
 }
 
-/** Requests of version 1 have no such fields. */
+/** Reads the transaction fields, which version 1 requests do not have. */
 function readTransaction(header: ByteReader): InTransaction {
   if (header.left === 0) return { mayStayOpen: false, transaction: null };
   const mayStayOpen = header.u8() === 1;
   return { mayStayOpen, transaction: header.text() || null };
 }
 
-/** A read, or why this node cannot answer it. */
+/** Decodes a forwarded read. Returns an error if it is malformed or its version is too new. */
 export function decodeForwardedRead(body: Uint8Array): ForwardedRead | QuorliteError {
   return decode(body, (header, work) => {
     const timeoutMs = header.u32();
@@ -154,7 +154,7 @@ function decode<Request>(
   return new QuorliteError('invalid-request', 'Malformed forwarded request');
 }
 
-/** Bytes of the reply to `request`. */
+/** Encodes the reply to `request`. */
 export function encodeForwardedReply(reply: ForwardedReply, request: InTransaction): Uint8Array {
   const { body, index, transaction } = reply;
   const writer = new ByteWriter(body.length + 96).u53(index);
@@ -162,7 +162,7 @@ export function encodeForwardedReply(reply: ForwardedReply, request: InTransacti
   return writer.raw(body).copy();
 }
 
-/** The reply to `request`; null when the bytes are not one. */
+/** Decodes the reply to `request`. Returns null if it is malformed. */
 export function decodeForwardedReply(
   bytes: Uint8Array,
   request: InTransaction,
@@ -174,12 +174,12 @@ export function decodeForwardedReply(
   return reader.failed ? null : { index, body, transaction };
 }
 
-/** An operating error as the text of a call's answer. */
+/** Encodes an error as `code: message` for a response to another node. */
 export function encodeError(error: QuorliteError): string {
   return `${error.code}: ${error.message}`;
 }
 
-/** Codes a node may be told by another one. */
+/** The error codes accepted from other nodes. */
 const CODES = {
   moved: true,
   'invalid-request': true,
@@ -219,7 +219,7 @@ const CODES = {
   configuration: true,
 } satisfies Record<ErrorCode, true>;
 
-/** The error of such a text; `otherwise` is the code of one that names none. */
+/** Parses `code: message` into an error. Uses `otherwise` if the text has no known code. */
 export function decodeError(text: string, otherwise: ErrorCode): QuorliteError {
   const colon = text.indexOf(': ');
   const code = text.slice(0, Math.max(0, colon));

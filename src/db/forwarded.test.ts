@@ -30,7 +30,7 @@ test('a forwarded request that the leader cannot decode is an error, not an empt
     leaderPatienceMs: 0,
     leaderContactAgeMs: () => 0,
   };
-  // Each answers its questions from the beginning.
+  // The constructors register the request handlers.
   assert(new Writes({ ...common, execute: never }));
   assert(new Reading({ ...common, ...reads }));
   assert.deepEqual(answers, [
@@ -39,7 +39,7 @@ test('a forwarded request that the leader cannot decode is an error, not an empt
   ]);
 });
 
-test('a forwarded request that reaches its limit gets the answer of the leader', () => {
+test("a forwarded request that times out still gets the leader's response", () => {
   const clock = new ManualClock();
   const replica = { isLeader: false, leadership: { leader: 'n1' } } as unknown as Replica;
   const questions: Questions = {
@@ -79,7 +79,7 @@ test('a forwarded request that reaches its limit gets the answer of the leader',
   assert.deepEqual(ended, ['timeout', 'timeout']);
 });
 
-test('a read on the leader ends when the client of the follower leaves', () => {
+test('a forwarded read is cancelled on the leader when the client disconnects', () => {
   const clock = new ManualClock();
   const common = { ...NODE, clock, leaderPatienceMs: 1000, leaderContactAgeMs: () => 0 };
   const replicaOf = (isLeader: boolean): Replica =>

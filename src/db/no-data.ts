@@ -3,7 +3,7 @@ import type { DatabaseMachine } from '../machine/machine.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { NodeView } from './request.ts';
 
-/** What a replicated database needs of the machine of its node. */
+/** The state machine operations that a replicated database uses. */
 export type DatabaseEngine = Pick<
   DatabaseMachine,
   | 'execute'
@@ -18,15 +18,15 @@ export type DatabaseEngine = Pick<
   | 'snapshot'
   | 'onlyReads'
 > & {
-  /** Null: there are none. */
+  /** The change history; null on a witness. */
   readonly changes: DatabaseMachine['changes'] | null;
 };
 
-/** The engine of a witness: whatever needs data is refused. Others are asked before it. */
+/** The engine of a witness. It rejects every operation that needs data. */
 export const NO_DATA: DatabaseEngine = {
   closedBy: 0,
   changes: null,
-  // The leader finds out.
+  // Without a schema, treat everything as a write and let the leader decide.
   onlyReads: () => false,
   digestAt: () => null,
   contentHash: (_index, settle) => {
@@ -43,7 +43,7 @@ export const NO_DATA: DatabaseEngine = {
   backup: refuse,
 };
 
-/** The error of what a witness cannot do; it names the node to ask, if that is known. */
+/** Returns the error for a request that needs data on a witness. It names the leader if known. */
 export function noData(leader: NodeView | null): QuorliteError {
   const address = leader?.clientAddress ?? '';
   const other = address === '' ? 'another node' : `${leader?.id ?? ''} (${address})`;
@@ -51,7 +51,7 @@ export function noData(leader: NodeView | null): QuorliteError {
   return new QuorliteError('no-data', text);
 }
 
-/** The error of what only a member of a chain can do; it names the members. */
+/** Returns the error for a request that only chain members can serve. It lists the members. */
 export function outsideChain({ core }: Replica): QuorliteError {
   const text = 'Cannot do this here: this node is not a member of the chain. Ask one of';
   return new QuorliteError('no-data', `${text} ${core.config.voters.join(', ')}`);

@@ -10,55 +10,55 @@ import type { Database } from './database.ts';
 import type { Databases } from './databases.ts';
 import type { TransactionLimits } from './open-transactions.ts';
 
-/** What a node needs to know to start. Every field is required: the edge completes the options. */
+/** The complete options of a node. The CLI or the library fills in the defaults. */
 export interface NodeOptions extends Participation {
-  /** Absolute path of the data directory; made when it is not there. */
+  /** Absolute path of the data directory, which is created if missing. */
   readonly directory: string;
-  /** Null: keep the stored one, or make one from the peer address. */
+  /** The node id. If null, the stored id is used, or else the peer address. */
   readonly id: NodeId | null;
   /**
-   * Where to listen for other nodes, null: nowhere, and what they are told, null: the same, as
-   * bound.
+   * The address to listen on for peers (null: do not listen), and the address advertised to them
+   * (null: the bound address).
    */
   readonly peerAddress: Address | null;
   readonly peerAdvertise: Address | null;
-  /** What clients are told; empty when there is no server for them. */
+  /** The advertised HTTP address; empty without an HTTP server. */
   readonly clientAddress: Address;
-  /** What clients of gRPC are told; missing: there is no server for them. */
+  /** The advertised gRPC address, if there is a gRPC server. */
   readonly grpcAddress?: Address | undefined;
   /** Peer addresses of other nodes: to bootstrap with, or to join through. */
   readonly join: readonly Address[];
-  /** Bootstrap once this many new nodes, with this one, see each other; 0: join, or be alone. */
+  /** The number of initial members, including this node. 0 means join a cluster or run alone. */
   readonly bootstrapExpect: number;
-  /** Something else finds the other nodes, and tells it by `turnTo` of the running node. */
+  /** Whether the join addresses are supplied later, by service discovery. */
   readonly isGuided: boolean;
-  /** What a new cluster begins with; null: nothing. */
+  /** Initial content for a new cluster's main database, or null. */
   readonly initialFile: InitialFile | null;
-  /** URL of the module with SQL functions of the user's own; null: there are none. */
+  /** URL of the module with user-defined SQL functions, or null. */
   readonly functions: string | null;
-  /** Which rows are changed is kept from the first one on, whatever the settings say. */
+  /** Whether to always record row changes, regardless of the database settings. */
   readonly keepsChanges: boolean;
-  /** Missing: clients get changes as they are stored. */
+  /** Transforms changes before clients get them. By default they are returned as stored. */
   readonly showChanges?: ShowChanges | undefined;
-  /** Shared by all nodes; null: none. */
+  /** The secret with which nodes authenticate each other, or null. */
   readonly clusterSecret: string | null;
-  /** Between nodes; null: connections are not encrypted. */
+  /** TLS for connections between nodes; null for no encryption. */
   readonly peerTls: PeerTls | null;
-  /** Between nodes; missing: `tcp`. */
+  /** The transport between nodes. Default: `tcp`. */
   readonly transport?: TransportName | TransportFactory;
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
   /** Threads for reads that take long; they start when needed. */
   readonly readWorkers: number;
-  /** Limit of one request that writes: all others wait for it. */
+  /** Time limit of one write request, which blocks other writes while it runs. */
   readonly writeTimeoutMs: number;
-  /** Of transactions over several requests. */
+  /** Time limits for transactions that span several requests. */
   readonly transactionLimits: TransactionLimits;
-  /** How long nobody uses a database before it leaves the memory. */
+  /** Idle time after which a database is unloaded from memory. */
   readonly sleepAfterMs: number;
   /** Bytes of log after which it is compacted, and how much of it is kept for slow followers. */
   readonly compactBytes: number;
-  /** Null: the usual. */
+  /** When to make the state durable; null for the default. */
   readonly persist: PersistOptions | null;
   readonly trailingBytes: number;
   /** Development only: delays every sync, to measure as if the disk were slower. */
@@ -66,18 +66,18 @@ export interface NodeOptions extends Participation {
   readonly logger: Logger;
 }
 
-/** Content for the main database of a new cluster. One of the founders asks for it. */
+/** Initial content for a new cluster's main database. Only the bootstrapping node loads it. */
 export interface InitialFile {
   /** Writes a SQLite file to `path`. */
   readonly write: (path: string) => Promise<void>;
-  /** When that fails, the cluster begins with nothing; false: the node stops. */
+  /** If `write` fails: true starts with an empty database, false stops the node. */
   readonly isOptional: boolean;
 }
 
 /** A running node. */
 export interface RunningNode {
   readonly databases: Databases;
-  /** The one that is named `main`. */
+  /** The database named `main`. */
   readonly database: Database;
   readonly id: NodeId;
   /** The peer address as bound; empty when there is none. */
@@ -86,17 +86,17 @@ export interface RunningNode {
   readonly entered: Promise<void>;
   /** Resolves when the node has stopped by itself, with the reason; never rejects. */
   readonly stopped: Promise<Error | null>;
-  /** Asks another node where it serves gRPC; empty when it does not, or does not answer. */
+  /** Returns another node's gRPC address, or '' if it has none or does not respond. */
   grpcAddressOf(id: NodeId): Promise<Address>;
-  /** Where the other nodes are from now on. */
+  /** Replaces the join settings, for example with addresses from service discovery. */
   turnTo(way: WayIn): void;
   /**
-   * Takes this node out of its cluster, unless it is all of it; `stop` must follow, and the next
-   * start is that of a new node.
+   * Removes this node from its cluster, unless it is the only member. Call `stop` afterwards; the
+   * node then restarts as a new node.
    *
    * @throws {QuorliteError} when it is still a member, or may be
    */
   leaveCluster(): Promise<void>;
-  /** Hands leadership over, finishes what is under way, closes. A second call does nothing. */
+  /** Transfers leadership, finishes running work and closes the node. Safe to call twice. */
   stop(): Promise<void>;
 }

@@ -2,9 +2,9 @@ import { QuorliteError } from '../base/errors.ts';
 import type { Settle } from '../base/settle.ts';
 import type { WrittenReply } from './write.ts';
 
-/** A read on its way to its answer. It is answered once: what comes later is dropped. */
+/** A pending read. Only its first result or error is delivered. */
 export class OpenRead implements Settle<WrittenReply> {
-  /** Ends what the read waits for now. */
+  /** Cancels the operation that the read is currently waiting for. */
   endWait: () => void = nothing;
   readonly #settle: Settle<WrittenReply>;
   #isOver = false;
@@ -13,7 +13,7 @@ export class OpenRead implements Settle<WrittenReply> {
     this.#settle = settle;
   }
 
-  /** Whether there is an answer. */
+  /** Whether the read has been resolved or rejected. */
   get isOver(): boolean {
     return this.#isOver;
   }
@@ -30,14 +30,16 @@ export class OpenRead implements Settle<WrittenReply> {
     this.#settle.reject(error);
   }
 
-  /** Nobody waits for the answer any more. */
+  /** Cancels the read because the client disconnected. */
   giveUp(): void {
     if (this.#isOver) return;
-    this.reject(new QuorliteError('invalid-request', 'the client left before the answer'));
+    this.reject(
+      new QuorliteError('invalid-request', 'the client disconnected before the response'),
+    );
     this.endWait();
   }
 }
 
 function nothing(): void {
-  // It waits for nothing yet.
+  // There is nothing to cancel yet.
 }

@@ -3,66 +3,66 @@ import { QuorliteError } from '../base/errors.ts';
 import type { NodeId } from '../base/ids.ts';
 import { hexadecimal, type Random } from '../base/prng.ts';
 
-/** How long a client may keep a transaction, milliseconds. */
+/** Time limits of a client's transaction, in milliseconds. */
 export interface TransactionLimits {
-  /** Between two requests. */
+  /** Maximum time between two requests. */
   readonly idleMs: number;
-  /** From its first request to its end. */
+  /** Maximum duration of the whole transaction. */
   readonly totalMs: number;
 }
 
-/** Nobody who does not know a name can guess it. */
+/** Random hex digits in a transaction name; enough to make it unguessable. */
 const ID_DIGITS = 32;
 
-/** Names of transactions that only read begin with this one. */
+/** The first character of a transaction name, by kind of transaction. */
 const KINDS = { read: 'r', write: 'w' } as const;
 
-/** So many that are over are remembered, to say why. */
+/** How many ended transactions are remembered, so that errors can say why they ended. */
 const ENDED_MAX = 1000;
 
-/** What `OpenTransactions` need. */
+/** The settings and dependencies of `OpenTransactions`. */
 export interface OpenTransactionsOptions<State> {
   readonly kind: keyof typeof KINDS;
   readonly self: () => NodeId;
   readonly clock: Clock;
   readonly random: Random;
   readonly limits: TransactionLimits;
-  /** Ends a transaction with which its client does not go on. */
+  /** Ends a transaction that timed out or that its client abandoned. */
   readonly abandon: (state: State) => void;
 }
 
-/** A transaction that waits for its next request, or has one. */
+/** An open transaction, either idle or executing a request. */
 export interface HeldTransaction<State> {
   readonly state: State;
-  /** Monotonic milliseconds. */
+  /** The transaction's deadline, in monotonic milliseconds. */
   readonly endsAt: number;
 }
 
 interface Held<State> extends HeldTransaction<State> {
-  /** Secret, and the same in all its names. */
+  /** The random secret that is part of every name of this transaction. */
   readonly id: string;
-  /** Of its requests. */
+  /** The number of completed requests. */
   count: number;
-  /** Ends it; null while a request is under way. */
+  /** The expiry timer; null while a request is running. */
   timer: Timer | null;
   isAbandoned: boolean;
 }
 
 /**
- * Transactions that this node keeps for its clients between two requests, by name. A name says
- * which node that is, and can be used once: the reply to each request gives the next one.
+ * Holds clients' open transactions between requests. A transaction name identifies the node that
+ * holds it and is valid for one request; each reply contains the next name.
  */
 export class OpenTransactions<State> {
   readonly #options: OpenTransactionsOptions<State>;
   readonly #held = new Map<string, Held<State>>();
-  /** Why those that are over have ended, oldest first. */
+  /** The reason why each recent transaction ended, by id, oldest first. */
   readonly #ended = new Map<string, string>();
 
   constructor(options: OpenTransactionsOptions<State>) {
     this.#options = options;
   }
 
-  /** A transaction begins now. */
+  /** Registers a new transaction. */
   begin(state: State): HeldTransaction<State> {
     const { clock, limits, random } = this.#options;
     const id = hexadecimal(random, ID_DIGITS);
@@ -72,11 +72,11 @@ export class OpenTransactions<State> {
     return held;
   }
 
-  /** Keeps a transaction until its next request; gives the name to go on with. */
+  /** Holds a transaction until its next request. Returns the name that this request must use. */
   keep(transaction: HeldTransaction<State>): string {
     const held = transaction as Held<State>;
     held.count++;
-    if (held.isAbandoned) this.#abandon(held, 'its client has given it up');
+    if (held.isAbandoned) this.#abandon(held, 'its client abandoned it');
     else {
       const { clock, limits } = this.#options;
       const leftMs = held.endsAt - clock.now();
@@ -91,7 +91,7 @@ export class OpenTransactions<State> {
     return this.#nameOf(held);
   }
 
-  /** A transaction has ended, by its last request or without its client's doing. */
+  /** Unregisters a transaction and records why it ended. Returns its last name. */
   end(transaction: HeldTransaction<State>, reason: string): string {
     const held = transaction as Held<State>;
     this.#held.delete(held.id);
@@ -103,27 +103,27 @@ export class OpenTransactions<State> {
     return this.#nameOf(held);
   }
 
-  /** The transaction of `name`, which cannot be used again; or why there is none. */
+  /** Returns the transaction and invalidates `name`. Returns an error if the name is not valid. */
   take(name: string): HeldTransaction<State> | QuorliteError {
     const { count, id } = partsOf(name);
     const held = this.#held.get(id);
     if (held === undefined)
       return transactionEnded(this.#ended.get(id) ?? 'this node does not know it; it is over');
     if (held.timer === null || held.count !== count)
-      return transactionEnded('a request has gone on with it already: use the name in its reply');
+      return transactionEnded('this name was already used: use the name from the latest reply');
     held.timer.cancel();
     held.timer = null;
     return held;
   }
 
-  /** Ends a transaction by any of its names, as soon as nothing of it is under way. */
+  /** Aborts a transaction once its running request, if any, ends. Accepts outdated names. */
   abandon(name: string): void {
     const held = this.#held.get(partsOf(name).id);
     if (held === undefined) return;
     held.isAbandoned = true;
     if (held.timer === null) return;
     held.timer.cancel();
-    this.#abandon(held, 'its client has given it up');
+    this.#abandon(held, 'its client abandoned it');
   }
 
   #abandon(held: Held<State>, reason: string): void {
@@ -142,7 +142,7 @@ function partsOf(name: string): { readonly id: string; readonly count: number } 
   return { id, count: Number(count) };
 }
 
-/** The node that keeps the transaction `name`; for what is no name it is `self`, which says so. */
+/** Returns the node that holds the transaction `name`, or `self` if the name is malformed. */
 export function nodeOf(name: string, self: NodeId): NodeId {
   const at = name.indexOf('@');
   return at < 0 ? self : name.slice(at + 1);
@@ -153,7 +153,7 @@ export function onlyReads(name: string): boolean {
   return name.startsWith(KINDS.read);
 }
 
-/** The error of a request that wants to go on with a transaction that is over. */
+/** Returns the error for a request on a transaction that has ended. */
 export function transactionEnded(reason: string): QuorliteError {
-  return new QuorliteError('transaction-ended', `Cannot go on with the transaction: ${reason}`);
+  return new QuorliteError('transaction-ended', `Cannot continue the transaction: ${reason}`);
 }

@@ -38,21 +38,21 @@ import { databaseStatus } from './status.ts';
 import { Verification } from './verify.ts';
 import { Writes } from './write.ts';
 
-/** Of all databases together; each thread takes 15 MiB. */
+/** Maximum number of worker threads for all databases together. Each uses 15 MiB. */
 const THREADS_MAX = 64;
 
-/** A transaction that waits for its next request has ended long before its database sleeps. */
+/** A database stays loaded for at least this many transaction idle timeouts. */
 const IDLE_LIMITS = 2;
 
-/** What a node tells its owner. */
+/** Events that a node reports to its owner. */
 export interface DatabaseNodeEvents {
-  /** The node takes part in a cluster. `catalog` is the database of the cluster's group. */
+  /** Called once the node is a cluster member. `catalog` is the cluster group's database. */
   onEntered(catalog: ReplicatedDatabase): void;
-  /** The node has stopped by itself. */
+  /** Called when the node has stopped because of an error. */
   onStopped(error: Error): void;
 }
 
-/** A node with the databases of its groups, which are known by number here. */
+/** A node and its databases, identified by group id. The catalog layer adds the names. */
 export class DatabaseNode {
   readonly #options: NodeOptions;
   readonly #node: OpenedNode;
@@ -60,7 +60,7 @@ export class DatabaseNode {
   readonly #slots: ThreadSlots;
   readonly #gates = new Map<GroupId, DatabaseGate>();
   readonly #limits = new Map<GroupId, DatabaseLimits>();
-  /** Those of a database before its settings are known. */
+  /** The limits used for a database until its settings are known. */
   readonly #usual: DatabaseLimits;
 
   constructor(
@@ -141,7 +141,7 @@ export class DatabaseNode {
     return this.#node.host.self.peerAddress;
   }
 
-  /** Asks another node where it serves gRPC; empty when it does not, or does not answer. */
+  /** Returns another node's gRPC address, or '' if it has none or does not respond. */
   grpcAddressOf(id: NodeId): Promise<Address> {
     const question = { group: CLUSTER_GROUP, topic: TOPIC.grpcAddress, body: NO_BYTES };
     return new Promise((resolve) => {
@@ -165,23 +165,23 @@ export class DatabaseNode {
     return this.#node.host.chains.coordinator;
   }
 
-  /** Takes what the catalog says about chains. This comes before `add` for a new one. */
+  /** Applies the catalog's chain records. Call this before `add` for a new chain. */
   followChains(catalog: ChainCatalog): void {
     this.#node.host.chains.follow(catalog);
   }
 
-  /** Who founds a new group. */
+  /** The initial members for a new group. */
   get founders(): readonly Member[] {
     return foundersIn(this.#node.host.config);
   }
 
-  /** The members that are to leave, while this node leads the cluster; else none. */
+  /** The members that are leaving. Empty unless this node is the cluster leader. */
   get leaving(): readonly Member[] {
     const { config, isLeader } = this.#node.host;
     return isLeader ? config.members.filter(({ role }) => role === 'leaving') : [];
   }
 
-  /** As leader, removes a member only when `knowsGroupsOf` says that all its groups were added. */
+  /** Delays removing a member until `knowsGroupsOf` confirms that all its groups were added. */
   keepMembersUntil(knowsGroupsOf: (id: NodeId) => boolean): void {
     this.#node.host.groups.knowsGroupsOf = knowsGroupsOf;
   }
@@ -196,23 +196,23 @@ export class DatabaseNode {
     return this.#node.storage.restored(group) !== null;
   }
 
-  /** Whether nobody had changed the catalog when this node started, as far as its log tells. */
+  /** Whether the catalog's log showed no writes when this node started. */
   get hadEmptyCatalog(): boolean {
     const log = this.#node.storage.restored(CLUSTER_GROUP);
     return log?.mark === null && log.entries.every(({ kind }) => kind !== 'normal');
   }
 
-  /** Starts to take part; false: other nodes have to be there first. */
+  /** Starts the node. Returns false if it must wait for other nodes. */
   start(): boolean {
     return this.#node.start();
   }
 
-  /** Where the other nodes are from now on. */
+  /** Replaces the join settings, for example with addresses from service discovery. */
   turnTo(way: WayIn): void {
     this.#node.host.turnTo(way);
   }
 
-  /** Takes part in a group from now on; `gate` becomes its database. */
+  /** Registers a group and makes its database available through `gate`. */
   add({ group, staysAwake, founders }: GroupPlan, gate: DatabaseGate): void {
     this.#gates.set(group, gate);
     const { host } = this.#node;
@@ -235,19 +235,19 @@ export class DatabaseNode {
     });
   }
 
-  /** What requests on a group keep to from now on. */
+  /** Sets the limits for future requests on a group. */
   limit(group: GroupId, limits: DatabaseLimits): void {
     const changes = limits.changes || this.#options.keepsChanges;
     this.#limits.set(group, { ...limits, changes });
   }
 
-  /** A group stays in memory from now on. */
+  /** Keeps a group in memory even when it is idle. */
   keepAwake(group: GroupId, gate: DatabaseGate): void {
     this.#node.host.groups.keepAwake(group);
     gate.stayAwake();
   }
 
-  /** This data directory: another one of the same node is another member. */
+  /** The unique id of this node's data directory. */
   get incarnation(): Incarnation {
     return this.#node.host.self.incarnation;
   }
@@ -257,12 +257,12 @@ export class DatabaseNode {
     return this.#node.transport.connected().some((peer) => peer.incarnation === incarnation);
   }
 
-  /** Founds a group on the copy that `write` makes. */
+  /** Initializes a group from the database copy that `write` produces. */
   found(group: GroupId, write: WriteCopy): Promise<void> {
     return this.#node.host.found(group, write);
   }
 
-  /** Imports a SQLite file as the copy of a state with this index. */
+  /** Converts the SQLite file `from` into the snapshot file `to`, at log index `index`. */
   import(from: string, to: string, index: Index): Promise<Index> {
     const { clock, disk } = this.#node;
     return new Promise((resolve, reject) => {
@@ -284,7 +284,7 @@ export class DatabaseNode {
     }
   }
 
-  /** The part of the voters that have everything of a group, as its leader here knows; 0: none. */
+  /** Returns the fraction of voters that have a group's whole log; 0 on a Raft follower. */
   replicated(group: GroupId): number {
     const core = this.#node.host.groups.replica(group)?.core;
     if (core?.protocol === 'chain') return Number(core.report().hasBegun);
@@ -306,23 +306,23 @@ export class DatabaseNode {
     return others.length + 1 < minimum;
   }
 
-  /** Whether this node has no data but that of the catalog. */
+  /** Whether this node is a witness, which stores only the catalog's data. */
   get isWitness(): boolean {
     return this.#node.host.self.role === 'witness';
   }
 
-  /** Where files are put that are on their way into the database; emptied at each start. */
+  /** The directory for temporary upload files, which are deleted at each start. */
   get uploadPath(): string {
     return this.#node.storage.directory.snapshotsPath;
   }
 
-  /** Removes such a file, if it is there. */
+  /** Deletes a temporary file if it exists. */
   discard(path: string): void {
     const { disk } = this.#node;
     if (disk.exists(path)) disk.remove(path);
   }
 
-  /** @throws {QuorliteError} `disk-full` when so many bytes more leave too little */
+  /** @throws {QuorliteError} `disk-full` if writing `bytes` would leave too little free space */
   keepRoom(bytes: number): void {
     this.#node.keepRoom(bytes);
   }
@@ -345,7 +345,7 @@ export class DatabaseNode {
     });
   }
 
-  /** What this node counts, for its databases with these names. */
+  /** Returns the metrics of this node and of the given databases. */
   report(names: ReportParts['names']): NodeReport {
     return reportOf({ node: this.#node, machines: this.#machines, slots: this.#slots, names });
   }
@@ -361,14 +361,14 @@ export class DatabaseNode {
     return this.#node.stop();
   }
 
-  /** Puts a database together over a group that is in memory. */
+  /** Creates the `ReplicatedDatabase` for a loaded group. */
   #assemble(group: Group): ReplicatedDatabase {
     const { host, calls, clock, random, transport } = this.#node;
     const { electionTimeoutMs, trailingBytes, transactionLimits: limits } = this.#options;
     const { replica, transfers } = group;
     const machine = this.#machines.get(group.id) ?? NO_DATA;
     const questions = questionsOver(calls, group.id);
-    // An election and a half: whoever asks meanwhile waits instead of failing.
+    // Long enough for requests to wait out an election instead of failing.
     const leaderPatienceMs = 3 * electionTimeoutMs;
     const self = (): NodeId => host.self.id;
     const common = { self, replica, questions, clock, random, limits };

@@ -3,19 +3,19 @@ import type { NodeId } from '../base/ids.ts';
 import type { ProposalOutcome, RefusalReason } from '../replica/outcome.ts';
 import { transactionEnded } from './open-transactions.ts';
 
-/** Whether waiting a moment may help, and nothing was done. */
+/** Whether the command was rejected because leadership is changing, so a retry is safe. */
 export function isPassing(outcome: ProposalOutcome): boolean {
   if (outcome.kind !== 'refused') return false;
   return outcome.reason === 'not-leader' || outcome.reason === 'transferring';
 }
 
-/** The error of whoever may not go to the leader, which is `leader` where that is known. */
+/** Returns the error for a write on a follower that cannot be forwarded to `leader`. */
 export function notLeader(leader: NodeId | null = null): QuorliteError {
-  const other = leader === null ? '' : `, ${leader} does`;
-  return new QuorliteError('not-leader', `Cannot write here: this node does not lead${other}`);
+  const other = leader === null ? '' : `, ${leader} is`;
+  return new QuorliteError('not-leader', `Cannot write here: this node is not the leader${other}`);
 }
 
-/** The error of a write that may have happened. */
+/** Returns the error for a write that may or may not have been committed. */
 export function unknownOutcome(reason: string): QuorliteError {
   return new QuorliteError(
     'unknown-outcome',
@@ -23,7 +23,7 @@ export function unknownOutcome(reason: string): QuorliteError {
   );
 }
 
-/** The error of an outcome that is not success. */
+/** Converts a failed outcome to an error. */
 export function errorOf(outcome: Exclude<ProposalOutcome, { kind: 'applied' }>): QuorliteError {
   switch (outcome.kind) {
     case 'unknown':
@@ -47,31 +47,31 @@ function refusal(reason: RefusalReason): QuorliteError {
     case 'overloaded':
       return new QuorliteError(
         'overloaded',
-        'Cannot take the write: too much is waiting for a majority. Try again later',
+        'Cannot accept the write: too many writes are waiting for a majority. Try again later',
       );
     case 'ended':
-      return transactionEnded('the leader has changed, and nothing of it has happened');
+      return transactionEnded('the leader has changed, so it was rolled back');
     case 'busy':
       return new QuorliteError(
         'timeout',
-        'Cannot take the write: another one ran for so long that this one was not begun',
+        'Cannot accept the write: it timed out while waiting for another write',
       );
     case 'stopping':
-      return new QuorliteError('stopping', 'Cannot take the write: the node is stopping');
+      return new QuorliteError('stopping', 'Cannot accept the write: the node is stopping');
     case 'disk-full':
       return new QuorliteError(
         'disk-full',
-        'Cannot take the write: the disk of the leader is full. Free some space; reads go on',
+        'Cannot accept the write: the disk of the leader is full. Free some space; reads still work',
       );
     case 'short-chain':
       return new QuorliteError(
         'unavailable',
-        'Cannot take the write: the chain has too few members. Start the nodes that are down, ' +
+        'Cannot accept the write: the chain has too few members. Start the nodes that are down, ' +
           'or lower its minimum',
       );
     case 'pending':
     case 'not-ready':
     case 'invalid':
-      return new QuorliteError('not-ready', `Cannot take the write: ${reason}`);
+      return new QuorliteError('not-ready', `Cannot accept the write: ${reason}`);
   }
 }

@@ -1,10 +1,10 @@
-/** What the tests of writes and reads give them and do not look at. */
+/** Shared dependencies for the tests of reads and writes. */
 import { Histogram } from '../base/histogram.ts';
 import type { NodeId } from '../base/ids.ts';
 import { type Random, Sfc32 } from '../base/prng.ts';
 import type { TransactionLimits } from './open-transactions.ts';
 
-/** A node, and how long it keeps transactions. */
+/** A test node's identity and transaction limits. */
 export const NODE: {
   readonly self: () => NodeId;
   readonly limits: TransactionLimits;

@@ -3,8 +3,8 @@ import type { Database } from './database.ts';
 import type { ReadRequest } from './request.ts';
 
 /**
- * The result of one statement, piece by piece. The statement waits while a piece is not taken; a
- * caller that stops early must let the request's reader leave.
+ * Streams the result of one statement in chunks, with backpressure. A caller that stops early must
+ * cancel through `request.reader`.
  */
 export function queryInPieces(
   database: Pick<Database, 'query'>,

@@ -3,7 +3,7 @@ import type { GroupId } from '../base/ids.ts';
 import type { Calls } from '../peer/calls.ts';
 import type { Answer, Questions } from './questions.ts';
 
-/** Questions of one group's database over the node's calls. */
+/** Implements `Questions` for one group on top of the node's RPC layer. */
 export function questionsOver(calls: Calls, group: GroupId): Questions {
   return {
     ask: ({ to, topic, body, timeoutMs }, done) =>
@@ -17,7 +17,7 @@ export function questionsOver(calls: Calls, group: GroupId): Questions {
   };
 }
 
-/** Whether the other node may have done something. */
+/** Classifies a failed call by whether the other node may have executed it. */
 function judge(
   code: 'not-connected' | 'overloaded' | 'refused' | 'timeout' | 'disconnected' | 'stopping',
   reason: string,

@@ -1,21 +1,21 @@
 import type { NodeId } from '../base/ids.ts';
 import type { CallHandler } from '../peer/calls.ts';
 
-/** Answers a question from another node; called exactly once. `error` is `code: message`. */
+/** Responds to another node's request. Call it exactly once. `error` is `code: message`. */
 export type Ask = (error: string | null, body: Uint8Array) => void;
 
-/** What came of a question to another node. */
+/** The outcome of a request to another node. */
 export type Answer =
-  /** It never left: nothing was done there. */
+  /** The request was not sent, so it had no effect. */
   | { readonly kind: 'not-sent'; readonly reason: string }
-  /** It left and no answer came: something may have been done there. */
+  /** The request was sent but got no response, so it may have been executed. */
   | { readonly kind: 'lost'; readonly reason: string }
   /** The other node answered; `error` is `code: message`, or null. */
   | { readonly kind: 'answered'; readonly error: string | null; readonly body: Uint8Array };
 
-/** Questions between the databases of two nodes. */
+/** Requests and responses between the replicas of a database on different nodes. */
 export interface Questions {
-  /** Returns what tells the other node that nobody wants the answer any more; it still comes. */
+  /** Sends a request. Returns a function that asks the peer to cancel; `done` is still called. */
   ask(
     question: {
       readonly to: NodeId;

@@ -12,7 +12,7 @@ import { Reading } from './read.ts';
 import { NO_BOUNDS } from './request.ts';
 import { WAITING_MAX } from './waiting.ts';
 
-/** A node that leads, as far as reads ask. */
+/** The simulated node state that a read depends on. */
 interface Standing {
   isReady: boolean;
   damaged: boolean;
@@ -20,7 +20,7 @@ interface Standing {
   waiting?: number;
 }
 
-/** A read of `level` on a node as `standing` says; what comes of it is in `ended`. */
+/** Starts a read at `level` on a node in state `standing`. `ended` receives the result. */
 function read(
   level: ReadLevel,
   standing: Standing,
@@ -29,7 +29,7 @@ function read(
   readonly clock: ManualClock;
   readonly ended: string[];
   readonly apply: () => void;
-  /** The reader leaves. */
+  /** Simulates a client disconnect. */
   readonly leave: () => void;
 } {
   const clock = new ManualClock();
@@ -127,7 +127,7 @@ test('read() answers nothing from a damaged database', () => {
   assert.deepEqual(read('none', { isReady: true, damaged: true }).ended, ['corrupt']);
 });
 
-test('read() waits for the index that its answer must not be older than', () => {
+test('read() waits until minIndex is applied', () => {
   const standing = { isReady: true, damaged: false };
   assert.deepEqual(read('none', standing, 7).ended, ['rows']);
   const { ended, apply } = read('none', standing, 9);
@@ -137,14 +137,14 @@ test('read() waits for the index that its answer must not be older than', () => 
   assert.deepEqual(ended, ['rows']);
 });
 
-test('read() says that the index did not come in time', () => {
+test('read() fails if minIndex is not reached in time', () => {
   const { clock, ended, apply } = read('weak', { isReady: true, damaged: false }, 8);
   clock.advance(5000);
   apply();
   assert.deepEqual(ended, ['stale-read']);
 });
 
-test('read() gives up what still waits when its reader leaves', () => {
+test('read() stops waiting when the client disconnects', () => {
   const standing = { isReady: true, damaged: false };
   const { clock, ended, apply, leave } = read('none', standing, 8);
   leave();
@@ -154,7 +154,7 @@ test('read() gives up what still waits when its reader leaves', () => {
   assert.deepEqual(ended, ['invalid-request']);
 });
 
-test('read() refuses what would have to wait when too many wait, and nothing else', () => {
+test('at the limit of waiting requests, read() rejects only reads that would wait', () => {
   const standing = { isReady: true, damaged: false, waiting: WAITING_MAX };
   assert.deepEqual(read('none', standing, 8).ended, ['overloaded']);
   assert.deepEqual(read('linearizable', standing).ended, ['overloaded']);

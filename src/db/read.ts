@@ -39,46 +39,50 @@ import { tryAgain } from './try-again.ts';
 import { refusesWait } from './waiting.ts';
 import type { WrittenReply } from './write.ts';
 
-/** A node that is further behind has no connection, or the index is of another cluster. */
+/** Maximum wait for `minIndex`. Beyond it, the node is cut off or the index is invalid. */
 const NEW_ENOUGH_MS = 30_000;
 
 /** The engine that answers reads from this node's data. */
 export interface ReadEngine {
-  /** The group whose database takes the place of this one; or 0. */
+  /** The group that is replacing this database, or 0. */
   readonly closedBy: GroupId;
-  /** Gives what ends the read early. */
+  /** Starts a read. Returns a function that cancels it. */
   query(request: EngineRead, settle: Settle<Uint8Array>): () => void;
-  /** Keeps what is committed now, for one of many. @throws {QuorliteError} `overloaded` */
+  /**
+   * Pins the committed state for a read transaction. `share` is the fraction of the limit on pinned
+   * states that the caller may use.
+   * @throws {QuorliteError} `overloaded`
+   */
   keep(share?: number): KeptState;
 }
 
-/** What a transaction reads from, and what its client could use when it began. */
+/** A read transaction's pinned state, and its client's table rights when it began. */
 interface ReadTransaction {
   readonly kept: KeptState;
   readonly rights: TableRights | undefined;
 }
 
-/** When a read ends, and until when it looks for a node that can answer it. */
+/** A read's overall deadline, and its deadline for finding a node that can answer. */
 interface Deadlines {
   readonly deadline: number;
   readonly leaderDeadline: number;
 }
 
-/** Of the states that are kept, for clients with rights on single tables. */
+/** The fraction of the pinned-state limit available to clients with per-table rights. */
 const SHARE_WITH_RIGHTS = 0.5;
 
 /** A read for the engine. */
 export interface EngineRead {
   readonly work: Work;
-  /** Limit of one statement; 0: no limit of its own. */
+  /** Timeout per statement; 0 for none. */
   readonly statementTimeoutMs: number;
   readonly timeoutMs: number;
-  /** What to read from; null: what is committed now. */
+  /** The pinned state to read; null for the latest committed state. */
   readonly at: KeptState | null;
   readonly channel?: SharedArrayBuffer | undefined;
 }
 
-/** Everything a read needs of its node. */
+/** The settings and dependencies of `Reading`. */
 export interface ReadsOptions {
   readonly self: () => NodeId;
   readonly random: Random;
@@ -89,17 +93,17 @@ export interface ReadsOptions {
   readonly clock: Clock;
   /** How long to look for a leader before giving up. */
   readonly leaderPatienceMs: number;
-  /** Gets how long each read took that was answered here. */
+  /** Records the duration of each read executed on this node. */
   readonly durations: Histogram;
-  /** Milliseconds since this node last knew that a leader was there. */
+  /** Returns the milliseconds since the last contact with a leader. */
   leaderContactAgeMs(): number;
 }
 
-/** Answers reads at the level they ask for, here or on the leader. */
+/** Serves reads at the requested consistency level, locally or through the leader. */
 export class Reading {
   readonly #options: ReadsOptions;
   readonly #kept: OpenTransactions<ReadTransaction>;
-  /** This node had everything that was committed by then. */
+  /** This node has applied every entry that was committed before this time. */
   #completeMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: ReadsOptions) {
@@ -114,7 +118,7 @@ export class Reading {
     options.questions.handle(TOPIC.read, (_from, body, answer) => this.#onForwarded(body, answer));
   }
 
-  /** Answers `request`, or gives it up when its reader leaves; `settle` is called exactly once. */
+  /** Runs a read, cancelling it if the client disconnects. `settle` is called exactly once. */
   read(request: ReadRequest, settle: Settle<WrittenReply>): void {
     const open = new OpenRead(settle);
     this.#begin(request, open);
@@ -138,7 +142,7 @@ export class Reading {
     const deadline = now + request.timeoutMs;
     const leaderDeadline = now + this.#options.leaderPatienceMs;
     if (replica.isWitness || replica.isOutside) {
-      // No read has weaker promises than `none`, and bounds do not travel with it.
+      // Staleness bounds are not forwarded, so upgrade `none` to a level that satisfies them all.
       const level = request.level === 'none' ? 'linearizable' : request.level;
       this.#onLeader({ ...request, level }, deadline, leaderDeadline, open);
       return;
@@ -156,7 +160,7 @@ export class Reading {
     }
   }
 
-  /** The next read of a transaction goes to the node that has it, and to no other. */
+  /** Continues a read transaction on the node that holds it. */
   #goOn(request: ReadRequest, name: string, open: OpenRead): void {
     const { clock } = this.#options;
     const self = this.#options.self();
@@ -171,14 +175,14 @@ export class Reading {
       if (request.mayStayOpen !== true) this.#kept.abandon(name);
       open.reject(held);
     } else if (!isDeepStrictEqual(held.state.rights, request.work.rights)) {
-      // They are about the tables of today, which may have had other names then.
+      // The new rights use current table names, which may differ from those in the pinned state.
       this.#letGo(held);
-      open.reject(transactionEnded('its client has other rights now'));
+      open.reject(transactionEnded('its client now has different rights'));
     } else
       this.#answer(request, { deadline: Math.min(deadline, held.endsAt), index: 0 }, held, open);
   }
 
-  /** What is applied here is committed: whoever answers after that has it, too. */
+  /** Waits until `minIndex` is applied on this node, then starts the read. */
   #whenNewEnough(request: ReadRequest, open: OpenRead): void {
     const { replica, clock } = this.#options;
     if (refusesWait(replica, open)) return;
@@ -216,7 +220,7 @@ export class Reading {
     else this.#local(request, deadline, 0, open);
   }
 
-  /** Answers with all that was committed `freshnessMs` ago, or later. */
+  /** Reads a state that includes everything committed at least `freshnessMs` ago. */
   #fresh(request: ReadRequest, deadline: number, open: OpenRead): void {
     const { clock, replica, leaderPatienceMs } = this.#options;
     const now = clock.now();
@@ -260,14 +264,14 @@ export class Reading {
     }
     if (replica.isLeader) {
       if (request.level === 'strong') this.#strong(request, deadline, leaderDeadline, open);
-      // Before that, acknowledged writes of the leader before may be missing here.
+      // Until it is ready, a new leader may not have applied all acknowledged writes.
       else if (replica.isReady) this.#local(request, deadline, 0, open);
       else this.#wait(request, deadline, leaderDeadline, open);
       return;
     }
     const { leader } = replica.leadership;
     if (!request.forward) {
-      open.reject(new QuorliteError('not-leader', 'Cannot read here: this node does not lead'));
+      open.reject(new QuorliteError('not-leader', 'Cannot read here: this node is not the leader'));
     } else if (leader === null) {
       this.#wait(request, deadline, leaderDeadline, open);
     } else {
@@ -308,7 +312,7 @@ export class Reading {
     open.endWait = questions.ask(question, (answer) => {
       if (open.isOver) return;
       if (answer.kind !== 'answered') {
-        // A read can always be asked again, but only here is what it is to see.
+        // Reads are safe to retry, but a transaction's state exists only on that node.
         if (transaction !== null)
           open.reject(transactionEnded(`${leader}, which has it, cannot be reached`));
         else this.#wait(request, until.deadline, until.leaderDeadline, open);
@@ -395,7 +399,7 @@ export class Reading {
     );
   }
 
-  /** The state of a transaction is not read any more. */
+  /** Ends a read transaction and releases its pinned state. */
   #letGo(held: HeldTransaction<ReadTransaction> | null): void {
     if (held === null) return;
     this.#kept.end(held, 'its last request has ended it');

@@ -42,29 +42,29 @@ import type { Writes, WrittenReply } from './write.ts';
 const NESTED =
   'Cannot execute a request within a transaction as one of its own: use SAVEPOINT and RELEASE';
 
-/** A copy has everything that was acknowledged before. */
+/** Timeout for catching up before a copy, which must include all acknowledged writes. */
 const COPY_MS = 30_000;
 
-/** To end a transaction that its client has left. */
+/** Timeout for ending an abandoned transaction. */
 const ABANDON_MS = 5000;
 const NO_WORK: Work = { ...ROLLBACK, statements: [] };
 
 /**
- * Bytes of all requests under way: they stay in memory while a transaction or a long write holds
- * the others up. These are 32 of the largest.
+ * Limit on the total size of pending requests, which stay in memory while a transaction or a long
+ * write blocks them.
  */
 const UNDER_WAY_BYTES_MAX = 32 * WORK_BYTES_MAX;
 
-/** So much of each is not counted: whoever has a transaction open can always end it. */
+/** Bytes per request exempt from that limit, so that a COMMIT or ROLLBACK is always accepted. */
 const UNCOUNTED_BYTES = 65_536;
 
-/** What a peer said of itself, as far as the database cares. */
+/** The fields of a peer's handshake that the database uses. */
 export interface PeerView {
   readonly id: NodeId;
   readonly version: string;
 }
 
-/** The layers below, put together by `open.ts`. */
+/** The components of a `ReplicatedDatabase`, assembled in `open.ts`. */
 export interface DatabaseParts {
   readonly self: () => Member;
   readonly version: string;
@@ -74,7 +74,7 @@ export interface DatabaseParts {
   readonly verification: Verification;
   readonly changes: Changes;
   readonly questions: Questions;
-  /** Who belongs to the cluster. */
+  /** Returns the cluster configuration. */
   readonly cluster: () => Config;
   readonly requests: ClusterRequests;
   readonly transfers: Transfers;
@@ -92,10 +92,10 @@ export interface DatabaseParts {
   readonly status: () => DatabaseStatus;
 }
 
-/** One database of this node, replicated: what every protocol is given. */
+/** A replicated database on this node. All client protocols use this class. */
 export class ReplicatedDatabase implements GroupDatabase {
   readonly #parts: DatabaseParts;
-  /** Of the requests under way. */
+  /** The total counted size of pending requests. */
   #bytes = 0;
 
   constructor(parts: DatabaseParts) {
@@ -140,7 +140,7 @@ export class ReplicatedDatabase implements GroupDatabase {
     const ended = onlyReads(transaction)
       ? this.query({ ...NO_BOUNDS, ...common, work: NO_WORK, level: 'none' })
       : this.execute({ ...common, work: ROLLBACK });
-    // If it fails, the limits of the transaction end it.
+    // On failure, the transaction's timeout ends it anyway.
     ended.catch(() => {});
   }
 
@@ -151,7 +151,7 @@ export class ReplicatedDatabase implements GroupDatabase {
   leader(): NodeView | null {
     const { leader } = this.#parts.replica.leadership;
     const views = this.#views();
-    // Before a new node knows that it is one of them, it does not know all others either.
+    // Report no leader until this node is in its own member list, which is incomplete till then.
     const isMember = views.some(({ id }) => id === this.#parts.self().id);
     return (isMember ? views.find(({ id }) => id === leader) : null) ?? null;
   }
@@ -210,7 +210,7 @@ export class ReplicatedDatabase implements GroupDatabase {
     if (this.#parts.replica.isWitness) throw noData(this.leader());
     if (this.#parts.replica.isOutside) throw outsideChain(this.#parts.replica);
     const read = { ...NO_BOUNDS, work: NO_WORK, level, timeoutMs, forward: false } as const;
-    // From now on this node's data is as new as asked.
+    // An empty read brings the local data up to the requested consistency level.
     const { servedBy } = await this.query(reader === undefined ? read : { ...read, reader });
     return { ...(await beginBackup(this.#parts.backup, request)), servedBy };
   }
@@ -261,7 +261,7 @@ export class ReplicatedDatabase implements GroupDatabase {
     return this.#parts.replica.core.config;
   }
 
-  /** What every request of a client passes, whatever protocol brought it. */
+  /** Validates a client request, enforces the memory limit and runs it. */
   #answer(work: Work, run: (settle: Settle<WrittenReply>) => void): Promise<Reply> {
     return new Promise((resolve, reject) => {
       const bytes = Math.max(0, checkWork(work) - UNCOUNTED_BYTES);
@@ -283,7 +283,7 @@ export class ReplicatedDatabase implements GroupDatabase {
     });
   }
 
-  /** Calls `done` once, when this node has something that it does not have now. */
+  /** Calls `done` once, when the next entry is applied. */
   whenNewer(done: () => void): void {
     const { replica } = this.#parts;
     replica.whenApplied(replica.applied + 1, done);

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { EMPTY_CONFIG } from '../raft/config-codec.ts';
 import { replicatedPart } from './replicated-part.ts';
 
-/** Of the voters `ids`, where `w` is a witness. */
+/** Calls `replicatedPart` for the voters `ids`, where `w` is a witness. */
 function partOf(ids: string, have: string, connected: string): number {
   const members = Array.from(ids, (id) => {
     const role = id === 'w' ? ('witness' as const) : ('voter' as const);
@@ -23,7 +23,7 @@ test('replicatedPart() counts voters that have everything', () => {
   assert.equal(partOf('abc', 'abc', ''), 1);
 });
 
-test('replicatedPart() counts a witness only when no node with data is to get more', () => {
+test('replicatedPart() counts a witness only if no data node is still catching up', () => {
   assert.equal(partOf('abw', 'aw', 'bw'), 1 / 3);
   assert.equal(partOf('abw', 'aw', 'w'), 2 / 3);
   assert.equal(partOf('abw', 'abw', 'bw'), 1);

@@ -1,17 +1,17 @@
 import type { NodeId } from '../base/ids.ts';
 import type { Config } from '../raft/config.ts';
 
-/** What the leader of a group knows of its members. */
+/** The leader's view of the members of its group. */
 export interface ReplicationView {
-  /** Whether it has everything. */
+  /** Whether the member has the whole log. */
   has(id: NodeId): boolean;
-  /** Whether it can be reached. */
+  /** Whether the member is connected. */
   isThere(id: NodeId): boolean;
 }
 
 /**
- * The part of the voters that have everything of a group. A witness has no data: its vote counts
- * only while there is no node to wait for, which can still get the data.
+ * Returns the fraction of voters that have a group's whole log. A witness stores no data, so it
+ * counts only if no connected data node is still catching up.
  */
 export function replicatedPart({ members, voters }: Config, view: ReplicationView): number {
   const isWaitedFor = (id: NodeId): boolean => view.isThere(id) && !view.has(id);

@@ -7,41 +7,41 @@ import type { Role } from '../raft/effects.ts';
 import type { Measures } from '../replica/measures.ts';
 import type { Replica } from '../replica/replica.ts';
 
-/** Databases that a report describes; a node may have a thousand in memory. */
+/** Maximum number of databases in a report. A node may have a thousand in memory. */
 export const REPORTED_MAX = 100;
 
-/** What a node tells those who watch it, in numbers. Counts begin with the process. */
+/** The metrics of a node. Counters start at zero with the process. */
 export interface NodeReport {
   readonly measures: Measures;
   readonly syncs: Histogram;
-  /** Files of the journal. */
+  /** Total size of the journal files. */
   readonly journalBytes: number;
   readonly diskFreeBytes: number;
   /** Writes are refused, because the disk is full. */
   readonly diskLow: boolean;
-  /** For work that would hold up the event loop. */
+  /** The number of worker threads in use. */
   readonly threads: number;
-  /** Of the cluster, and of these, the others that this node is connected to. */
+  /** The number of cluster members, and of peers connected to this node. */
   readonly members: number;
   readonly connected: number;
-  /** Questions to other nodes that are not answered yet. */
+  /** Requests to other nodes that await a response. */
   readonly calls: number;
-  /** Connections to other nodes that were used in the place of one that had ended. */
+  /** The number of peer connections that replaced a closed one. */
   readonly renewals: number;
-  /** It had data when it started, and went on with it. */
+  /** Whether the node started with existing data. */
   readonly hadData: boolean;
   readonly databases: number;
   readonly databasesAwake: number;
-  /** The first of those in memory. */
+  /** Metrics of the databases in memory, at most `REPORTED_MAX`. */
   readonly awake: readonly DatabaseReport[];
   /** The number of members that each chain lacks; at most `REPORTED_MAX`, the worst first. */
   readonly chains: readonly { readonly name: string; readonly missing: number }[];
 }
 
-/** The same of one database, which is in memory. */
+/** The metrics of one database that is in memory. */
 export interface DatabaseReport {
   readonly name: string;
-  /** Null while nothing has used it, and its content is not in memory. */
+  /** The database size; null if the database file is not open. */
   readonly bytes: number | null;
   readonly role: Role;
   readonly term: number;
@@ -52,23 +52,23 @@ export interface DatabaseReport {
   readonly logBytes: number;
   readonly elections: number;
   readonly leaderChanges: number;
-  /** Writes, and requests that wait for a leader or for an entry. */
+  /** The number of pending writes, and of requests waiting for a leader or an entry. */
   readonly writesWaiting: number;
   readonly requestsWaiting: number;
-  /** Entries that each other member does not have yet, as the leader knows; else empty. */
+  /** How many entries each follower is behind. Empty unless this node is the leader. */
   readonly behind: readonly { readonly member: NodeId; readonly entries: number }[];
 }
 
-/** What a node counts about its automatic backups. */
+/** Counters for a node's automatic backups. */
 export interface BackupCounts {
   readonly stored: number;
   readonly failed: number;
-  /** There was nothing new since the last one: of this process, or of another one. */
+  /** Backups skipped because this process (`unchanged`) or another (`known`) stored that state. */
   readonly unchanged: number;
   readonly known: number;
 }
 
-/** What a report is made of. */
+/** The inputs of `reportOf`. */
 export interface ReportParts {
   readonly node: OpenedNode;
   readonly machines: ReadonlyMap<GroupId, DatabaseMachine>;
@@ -77,7 +77,7 @@ export interface ReportParts {
   readonly names: readonly (readonly [GroupId, string])[];
 }
 
-/** Describes a node and the databases that it has in memory. Wakes none. */
+/** Collects the metrics of a node and its loaded databases, without waking any database. */
 export function reportOf({ node, machines, slots, names }: ReportParts): NodeReport {
   const { host, storage, space, calls, transport } = node;
   const awake: DatabaseReport[] = [];

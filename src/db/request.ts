@@ -11,49 +11,46 @@ import type { SqliteFacts } from '../machine/shared-sqlite.ts';
 /** Statements that may write. */
 export interface WriteRequest {
   readonly work: Work;
-  /** After this the outcome is unknown (or `timeout`, when nothing was handed over yet). */
+  /** On expiry the error is `timeout` if the write had not started, else `unknown-outcome`. */
   readonly timeoutMs: number;
-  /** Let the leader do it when this node is not; false answers `not-leader`. */
+  /** Whether a follower forwards the write to the leader. If false, it fails with `not-leader`. */
   readonly forward: boolean;
   /**
    * `head`: a chain answers once the write is on its head's disk. Reads may not see the write yet,
    * and it is lost if the head fails now. Missing, or with Raft: the answer follows the commit.
    */
   readonly acknowledge?: 'head' | 'tail' | undefined;
-  /** Goes on with the transaction of this name, from the last reply; missing: none. */
+  /** The name of the transaction to continue, taken from the previous reply. */
   readonly transaction?: string;
-  /** It may leave a transaction open for the next request; missing: that is an error. */
+  /** Whether the request may leave a transaction open. By default that is an error. */
   readonly mayStayOpen?: boolean;
-  /**
-   * Of a request that may be sent several times and is executed once: each time it gets the first
-   * reply. Missing: it is executed each time.
-   */
+  /** Idempotency key. Requests with the same key are executed once, and all get the first reply. */
   readonly key?: RequestKey;
   /**
-   * A statement under way is interrupted when it leaves, if that takes nothing back but a
-   * transaction that would stay open; missing: somebody waits until the end.
+   * Signals that the client disconnected. The running statement is then interrupted, but only if
+   * that rolls back nothing except a transaction that would have stayed open.
    */
   readonly reader?: Reader | undefined;
 }
 
-/** What a client may ask of a read beside its level. */
+/** Limits that a client can set on a read, in addition to its consistency level. */
 export interface ReadBounds {
-  /** Bounds each statement in the engine; 0 is no bound. */
+  /** Timeout per statement; 0 for none. */
   readonly statementTimeoutMs: number;
   /**
    * With level `none`: refuse with `stale-read` when this node heard from a leader longer ago than
    * this; 0 is no bound.
    */
   readonly freshnessMs: number;
-  /** The answer itself is not older than that, too: this node may hear a leader and be behind. */
+  /** Whether `freshnessMs` also limits the data's age, since a connected follower can lag. */
   readonly isFreshnessStrict: boolean;
-  /** With level `none`: the answer lacks at most this many committed entries; missing: any. */
+  /** With level `none`: the maximum number of committed entries that the result may lack. */
   readonly maxLag?: number | undefined;
-  /** Log index that the answer must not be older than: waits for it. 0 is none. */
+  /** The read waits until this log index is applied; 0 for no wait. */
   readonly minIndex: number;
 }
 
-/** A read that nothing is asked of. */
+/** The bounds of a read without any limits. */
 export const NO_BOUNDS: ReadBounds = {
   statementTimeoutMs: 0,
   freshnessMs: 0,
@@ -63,25 +60,25 @@ export const NO_BOUNDS: ReadBounds = {
 
 /** Statements that only read; a write among them gets an error as its result. */
 export interface ReadRequest extends ReadBounds {
-  /** Missing: somebody waits until the end. Asked only when the read is not answered at once. */
+  /** Signals that the client disconnected, which cancels the read. */
   readonly reader?: Reader;
   /**
-   * Where rows may go before the result is complete (machine/piece-channel.ts); the body is what is
-   * left then. Only this node's own data comes that way: levels `none` and `linearizable`.
+   * A channel for streaming rows (machine/piece-channel.ts); the reply's body then holds only the
+   * rest. Used only for local reads, at levels `none` and `linearizable`.
    */
   readonly channel?: SharedArrayBuffer;
   readonly work: Work;
   readonly level: ReadLevel;
-  /** Bounds the whole request, waiting for an index included. */
+  /** Timeout of the whole request, including any wait for an index. */
   readonly timeoutMs: number;
   readonly forward: boolean;
-  /** Sees the same state as the read before, whose reply has this name; missing: none. */
+  /** The name of the read transaction to continue, taken from the previous reply. */
   readonly transaction?: string;
-  /** The state that it sees is kept for the next read; missing: there is none. */
+  /** Whether to keep this read's state as a transaction for further reads. */
   readonly mayStayOpen?: boolean;
 }
 
-/** An answer in the client's own bytes. */
+/** A response, already encoded in the client's format. */
 export interface Reply {
   /** The elements of the results array, comma-joined, without brackets. */
   readonly body: Uint8Array;
@@ -89,30 +86,30 @@ export interface Reply {
   readonly index: number;
   /** Client address of the node that executed it. */
   readonly servedBy: Address;
-  /** The name to go on with the transaction that is open now; null: none is. It works once. */
+  /** The single-use name with which to continue the open transaction, or null if none is open. */
   readonly transaction: string | null;
 }
 
-/** A copy of the whole database, as a file of its own. */
+/** A request for a copy of the whole database as a standalone file. */
 export interface BackupRequest {
   readonly content: BackupContent;
-  /** `linearizable`: it has everything that was acknowledged; `none`: what this node has. */
+  /** `linearizable` includes all acknowledged writes; `none` uses this node's current data. */
   readonly level: 'linearizable' | 'none';
-  /** Bounds the wait for that, not the backup. */
+  /** Timeout for reaching that consistency level. It does not limit the backup itself. */
   readonly timeoutMs: number;
-  /** Missing: somebody waits until the end. */
+  /** Signals that the client disconnected, which cancels the backup. */
   readonly reader?: Reader;
 }
 
-/** A backup whose beginning is there. */
+/** A backup that has started streaming. */
 export interface Backup {
-  /** The newest entry of the log that it has. */
+  /** The last log index included in the backup. */
   readonly index: number;
   /** Client address of the node that makes it. */
   readonly servedBy: Address;
   /**
-   * The file, of which no more than some pieces exist at a time; to be read or destroyed. It ends
-   * with an error when the node cannot keep the state any longer.
+   * The backup file as a stream, which the caller must consume or destroy. It fails if the node can
+   * no longer retain the state being copied.
    */
   readonly pieces: Readable;
 }
@@ -125,21 +122,21 @@ export interface NodeView {
   readonly voter: boolean;
   readonly leader: boolean;
   readonly reachable: boolean;
-  /** Version of the product it runs; empty when it was never reached. */
+  /** The node's quorlite version; empty if unknown. */
   readonly version: string;
-  /** Milliseconds a question to it took; 0 when unreachable. */
+  /** The round-trip time of a ping; 0 if the node is unreachable. */
   readonly roundTripMs: number;
   /** Why it is not reachable; empty when it is. */
   readonly error: string;
 }
 
-/** Whether this node can serve, part by part. */
+/** The individual readiness checks of a node. */
 export interface Readiness {
   /** The client address of the leader; null when none is known. */
   readonly leader: Address | null;
-  /** False while data of an earlier life is being recovered or a snapshot installed. */
+  /** False while the node is recovering lost data or waiting for a snapshot. */
   readonly store: boolean;
-  /** Applied everything that was committed when asked. */
+  /** Whether this node has applied all entries that it knows to be committed. */
   readonly caughtUp: boolean;
 }
 
@@ -147,17 +144,17 @@ export interface Readiness {
 export interface NodeChecksum {
   readonly id: NodeId;
   readonly clientAddress: Address;
-  /** Null when the node could not tell; then `error` says why. */
+  /** The state's hash, or null if it is unavailable; `error` then has the reason. */
   readonly hash: string | null;
   readonly error: string | null;
 }
 
-/** What one replica group on this node is doing; numbers are indexes, bytes and milliseconds. */
+/** The status of one database on this node. */
 export interface DatabaseStatus {
   readonly nodeId: NodeId;
   readonly clusterId: string;
   readonly incarnation: string;
-  /** The number of the database in the cluster; null before there is one. */
+  /** The database's group id; null until the node has a database. */
   readonly group: GroupId | null;
   readonly version: string;
   readonly role: string;
@@ -188,7 +185,7 @@ export interface DatabaseStatus {
   readonly heartbeatIntervalMs: number;
   readonly syncMsMean: number;
   readonly diskLow: boolean;
-  /** That this node has, and of these, those in memory. */
+  /** The number of databases on this node, and how many of them are in memory. */
   readonly databases: number;
   readonly databasesAwake: number;
 }

@@ -5,18 +5,18 @@ import type { Replica } from '../replica/replica.ts';
 import type { NodeOptions } from './node.ts';
 import type { DatabaseStatus } from './request.ts';
 
-/** What the machine says of its database. */
+/** The state machine's fields that appear in the status. */
 export interface MachineView {
   readonly sqlite: SqliteFacts;
   /** Bytes of the newest committed state. */
   readonly bytes: number;
-  /** The newest entry that changed it. */
+  /** The index of the last entry that changed the database. */
   readonly changedIndex: Index;
 }
 
 /**
- * Everything a status is read from; `replica` is null while the node has no database, `machine`
- * also when it is a witness.
+ * The inputs of `databaseStatus`. `replica` and `machine` are null while the node has no database;
+ * `machine` is also null on a witness.
  */
 export interface StatusParts {
   readonly options: NodeOptions;
@@ -26,7 +26,7 @@ export interface StatusParts {
   readonly replica: Replica | null;
 }
 
-/** The state of one node's database, for people and for `/status`. */
+/** Returns the status of a database on this node, as shown by `/status`. */
 export function databaseStatus(parts: StatusParts): DatabaseStatus {
   const { options, version, node, machine, replica } = parts;
   const { host } = node;

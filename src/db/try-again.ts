@@ -1,12 +1,12 @@
 import type { Clock } from '../base/clock.ts';
 import type { Replica } from '../replica/replica.ts';
 
-/** A leader may be known here before it can be reached, and nothing tells when that changes. */
+/** Polling is needed too: no event signals that a known leader has become reachable. */
 const RETRY_MS = 20;
 
 /**
- * For requests that found no leader: calls `again` when leadership changes, or in a moment. Gives
- * what ends the wait.
+ * Schedules the retry of a request that found no leader: calls `again` on a leader change or after
+ * a short delay. Returns a cancel function.
  */
 export function tryAgain(
   { replica, clock }: { readonly replica: Replica; readonly clock: Clock },

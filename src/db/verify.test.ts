@@ -13,16 +13,16 @@ const NOT_SENT: Answer = { kind: 'not-sent', reason: 'n2 is not connected' };
 const LOST: Answer = { kind: 'lost', reason: 'The connection to n2 ended' };
 const TOLD: Answer = { kind: 'answered', error: null, body: encodeText('ab') };
 
-/** How a comparison goes that n1 makes of itself and n2. */
+/** A scenario in which n1 compares itself with n2. */
 interface Scene {
-  /** What n2 answers, the last one for ever. */
+  /** The responses of n2, in order. The last one repeats. */
   readonly answers: readonly Answer[];
   readonly full?: boolean;
-  /** The state of n1 waits for a copy. */
+  /** Whether the database of n1 is damaged. */
   readonly damaged?: boolean;
 }
 
-/** What n1 learns, when, and what it asked n2. */
+/** Runs a comparison on n1. Returns its result, its duration and the requests to n2. */
 function verify({ answers, full = false, damaged = false }: Scene): {
   readonly nodes: readonly (readonly [id: string, hash: string | null, error: string | null])[];
   readonly atMs: number;
@@ -89,7 +89,7 @@ function verify({ answers, full = false, damaged = false }: Scene): {
   return { nodes: nodes ?? [], atMs: clock.now(), topics };
 }
 
-test('verify() asks a node again that is connected in a moment', () => {
+test('verify() retries a node that is briefly disconnected', () => {
   const { nodes, atMs } = verify({ answers: [NOT_SENT, LOST, NOT_SENT, TOLD] });
   assert.deepEqual(nodes, [
     ['n1', 'ab', null],
@@ -98,7 +98,7 @@ test('verify() asks a node again that is connected in a moment', () => {
   assert(atMs < 500, `${atMs}`);
 });
 
-test('verify() does not wait for long for a node that is not there', () => {
+test('verify() soon gives up on an unreachable node', () => {
   const { nodes, atMs } = verify({ answers: [NOT_SENT] });
   assert.deepEqual(nodes, [
     ['n1', 'ab', null],
@@ -107,7 +107,7 @@ test('verify() does not wait for long for a node that is not there', () => {
   assert(atMs < 2500, `${atMs}`);
 });
 
-test('verify() asks the leader to have the state kept before all nodes read theirs', () => {
+test('verify() asks the leader to pin the state before the nodes hash it', () => {
   const held: Answer = { kind: 'answered', error: null, body: new ByteWriter(8).u53(12).copy() };
   const told: Answer = { kind: 'answered', error: null, body: encodeText('content') };
   const { nodes, topics } = verify({ answers: [held, told], full: true });
@@ -118,7 +118,7 @@ test('verify() asks the leader to have the state kept before all nodes read thei
   ]);
 });
 
-test('verify() says nothing of a node whose database is damaged but that', () => {
+test('verify() reports an error and no hash for a damaged database', () => {
   const refused: Answer = { kind: 'answered', error: 'it is damaged, too', body: NO_BYTES };
   const { nodes } = verify({ answers: [refused], damaged: true });
   assert.deepEqual(

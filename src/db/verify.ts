@@ -13,21 +13,21 @@ import { errorOf } from './outcome-errors.ts';
 import type { Ask, Questions } from './questions.ts';
 import type { NodeChecksum } from './request.ts';
 
-/** A node that was just started, or lost a connection, is connected again within this time. */
+/** How long to wait for a disconnected node to reconnect. */
 const RECONNECT_MS = 2000;
 
-/** How often it is asked meanwhile. */
+/** Retry interval while waiting for that node. */
 const RETRY_MS = 50;
 
-/** What every node said of its state at one index. */
+/** The checksums of all nodes at one log index. */
 export interface Verified {
   readonly index: number;
   readonly nodes: readonly NodeChecksum[];
 }
 
-/** What a comparison asks the machine of a node. */
+/** The state machine operations needed to compare replicas. */
 export interface VerifiableMachine {
-  /** The digest of all entries up to `index`; null when that is too long ago. */
+  /** Returns the digest of all entries up to `index`, or null if it is no longer kept. */
   digestAt(index: number): string | null;
   /** Keeps the state at the next entry, on all nodes, for `contentHash`. */
   holdNext(): void;
@@ -35,7 +35,7 @@ export interface VerifiableMachine {
   contentHash(index: number, settle: Settle<string>): void;
 }
 
-/** Everything comparing replicas needs of its node. */
+/** The dependencies of `Verification`. */
 export interface VerificationOptions {
   readonly self: () => NodeId;
   readonly replica: Replica;
@@ -47,14 +47,14 @@ export interface VerificationOptions {
 /** How thoroughly nodes are compared. */
 export interface VerifyRequest {
   readonly timeoutMs: number;
-  /** Every node reads its whole database; otherwise digests are compared, in milliseconds. */
+  /** If true, each node hashes its whole database. Otherwise only log digests are compared. */
   readonly full: boolean;
 }
 
 /**
- * Compares replicas at one index of the log. Each entry carries the digest of those before it, so
- * equal digests mean that the nodes applied the same changes; a full comparison reads the disks as
- * well. A node that cannot say is reported with the reason, and never as equal.
+ * Compares replicas at one log index. Each entry carries a digest of the earlier ones, so equal
+ * digests mean that the nodes applied the same changes. A full comparison also reads the disks. A
+ * node that returns no hash is reported with an error, never as equal.
  */
 export class Verification {
   readonly #options: VerificationOptions;
@@ -70,8 +70,8 @@ export class Verification {
   }
 
   /**
-   * Compares those of `members` that have data; `settle` is called exactly once, soon after the
-   * timeout at the latest.
+   * Compares all members except witnesses. `settle` is called exactly once, at the latest shortly
+   * after the timeout.
    */
   verify(all: readonly Member[], request: VerifyRequest, settle: Settle<Verified>): void {
     const members = all.filter((one) => !isWitness(one, this.#options.replica.group));
@@ -89,7 +89,7 @@ export class Verification {
     else this.#current(deadline, at);
   }
 
-  /** An index that covers everything committed. */
+  /** Resolves with an index that covers all committed entries. */
   #current(deadline: number, settle: Settle<number>): void {
     this.#options.replica.read(deadline, (outcome) => {
       if (outcome.kind === 'ready') settle.resolve(outcome.index);
@@ -98,7 +98,7 @@ export class Verification {
     });
   }
 
-  /** An index at which every node keeps its state for a while: the leader puts it into the log. */
+  /** Has the leader log an entry at which all nodes pin their state. Resolves with its index. */
   #hold(deadline: number, settle: Settle<number>): void {
     const { replica, machine, questions, clock } = this.#options;
     const { leader } = replica.leadership;
@@ -129,7 +129,7 @@ export class Verification {
   #onHold(body: Uint8Array, answer: Ask): void {
     const { replica, clock } = this.#options;
     if (!replica.isLeader) {
-      answer('not-leader: This node does not lead', NO_BYTES);
+      answer('not-leader: This node is not the leader', NO_BYTES);
       return;
     }
     this.#hold(clock.now() + new ByteReader(body).u32(), {
@@ -196,7 +196,7 @@ export class Verification {
     const deadline = this.#options.clock.now() + reader.u32();
     const full = reader.u8() === 1;
     if (reader.failed) {
-      answer('invalid-request: Malformed question for a digest', NO_BYTES);
+      answer('invalid-request: Malformed digest request', NO_BYTES);
       return;
     }
     this.#own(
@@ -212,41 +212,41 @@ export class Verification {
     );
   }
 
-  /** What this node has at an index, once that is applied. */
+  /** Resolves with this node's hash at `index`, once that index is applied. */
   #own({ index, deadline, full }: Asked, settle: Settle<string>): void {
     const { replica, machine, clock } = this.#options;
     let open = true;
     const timer = clock.after(deadline - clock.now(), () => {
       open = false;
-      const reason = replica.damaged ? 'its database is damaged' : 'it did not get there in time';
-      settle.reject(new QuorliteError('timeout', `Cannot tell the state at ${index}: ${reason}`));
+      const reason = replica.damaged ? 'its database is damaged' : 'the node did not catch up';
+      settle.reject(new QuorliteError('timeout', `Cannot verify the state at ${index}: ${reason}`));
     });
     replica.whenApplied(index, () => {
       if (!open) return;
       timer.cancel();
       if (replica.damaged) {
-        const text = `Cannot tell the state at ${index}: the database is damaged`;
+        const text = `Cannot verify the state at ${index}: the database is damaged`;
         settle.reject(new QuorliteError('corrupt', text));
         return;
       }
       const digest = full ? null : machine.digestAt(index);
       if (full) machine.contentHash(index, settle);
       else if (digest !== null) settle.resolve(digest);
-      else settle.reject(new QuorliteError('not-ready', `Index ${index} is too long ago`));
+      else settle.reject(new QuorliteError('not-ready', `Index ${index} is too old to verify`));
     });
   }
 }
 
-/** What every node is asked for, and until when. */
+/** The parameters of a hash request. */
 interface Asked {
   readonly index: number;
   readonly deadline: number;
   readonly full: boolean;
 }
 
-/** The same, of one that may not be connected. */
+/** A hash request that is retried while its target is disconnected. */
 interface Asking extends Asked {
-  /** Until when it is asked again. */
+  /** The time at which retries stop. */
   readonly patience: number;
 }
 

@@ -3,12 +3,12 @@ import type { Settle } from '../base/settle.ts';
 import type { Replica } from '../replica/replica.ts';
 
 /**
- * Requests that may wait at one time for a leader or an entry. They may take long, so a quarter of
- * the requests that a node takes at once (`inFlightMax`) is left to those that need not wait.
+ * Maximum number of requests waiting for a leader or an entry. This leaves a quarter of the node's
+ * request limit (`inFlightMax`) for requests that do not have to wait.
  */
 export const WAITING_MAX = 3_072;
 
-/** Refuses a request, of which nothing was done, when too many wait already. */
+/** Rejects a request and returns true if too many requests are already waiting. */
 export function refusesWait(
   { waiting }: Pick<Replica, 'waiting'>,
   settle: Pick<Settle<never>, 'reject'>,

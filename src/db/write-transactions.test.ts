@@ -11,10 +11,10 @@ import { type OutgoingWrite, Writes } from './write.ts';
 const WORK = { statements: [], transaction: false, rows: false, format: 1 };
 const USED = { client: 'used', number: 0, received: 0, since: 0, digest: '' };
 
-/** Gives what came of a write: the name of its transaction, or an error. */
+/** Sends a write. The returned list receives its transaction name or its error. */
 type Send = (more: Partial<OutgoingWrite>) => string[];
 
-/** Writes on a leader, where each leaves a transaction open, and a key was used before. */
+/** Sets up a leader on which each write leaves a transaction open and keys count as used. */
 function led(known: Uint8Array | QuorliteError = NO_BYTES): {
   readonly group: TestGroup;
   readonly leader: TestNode;
@@ -30,7 +30,7 @@ function led(known: Uint8Array | QuorliteError = NO_BYTES): {
     clock: group.clock,
     execute: (work, _deadline, { key }) => {
       if (key !== null) return known;
-      // A ROLLBACK is the only work with a statement.
+      // In these tests, only a ROLLBACK request contains a statement.
       return leader.machine.countSlowly(...work.statements.map(() => 'ended'))();
     },
   });
@@ -58,7 +58,7 @@ function begin(group: TestGroup, leader: TestNode, send: Send): string[] {
   return outcomes;
 }
 
-/** Whether others can write, once the transaction before them is rolled back. */
+/** Whether another client can write after the open transaction is rolled back. */
 function othersWrite(group: TestGroup, leader: TestNode): boolean {
   const others = leader.count('x');
   group.clock.advance(100);

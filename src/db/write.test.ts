@@ -17,7 +17,7 @@ const NOT_LEADER: Answer = { kind: 'answered', error: 'not-leader: no', body: NO
 const FULL: Answer = { kind: 'answered', error: 'disk-full: no', body: NO_BYTES };
 const KEY = { client: 'c', number: 1, received: 0, since: 0, digest: '' };
 
-/** What becomes of a write that a follower takes to n1, and how often it was sent. */
+/** Forwards a write from a follower to n1. Returns the outcome and the number of attempts. */
 function forward(
   answers: readonly Answer[],
   {
@@ -76,15 +76,15 @@ function forward(
   return { ended, sent };
 }
 
-test('write() tries again as long as nothing was done, and no longer than for a leader', () => {
+test('write() retries attempts that had no effect, until the leader deadline', () => {
   assert.deepEqual(forward([NOT_SENT, NOT_LEADER]), { ended: ['no-leader'], sent: 1 });
 });
 
-test('write() does not send again what the leader may have executed', () => {
+test('write() does not resend a write that the leader may have executed', () => {
   assert.deepEqual(forward([NOT_LEADER, LOST]), { ended: ['unknown-outcome'], sent: 2 });
 });
 
-test('write() sends again what has a key, and a later refusal does not make it undone', () => {
+test('write() resends a keyed write, and a later refusal leaves the outcome unknown', () => {
   const key = KEY;
   assert.deepEqual(forward([LOST, NOT_LEADER, FULL], { key }), {
     ended: ['unknown-outcome'],
@@ -110,12 +110,12 @@ test('write() tells its client that the leader needs a newer version', () => {
   assert.deepEqual(forward([older]), { ended: ['wrong-version'], sent: 1 });
 });
 
-test('write() refuses what would have to wait when too many wait', () => {
+test('write() rejects a write that would wait when too many requests are waiting', () => {
   const ended = forward([NOT_SENT], { waiting: WAITING_MAX });
   assert.deepEqual(ended, { ended: ['overloaded'], sent: 0 });
 });
 
-test('write() names the leader to whoever wants to go there', () => {
-  const ended = ['Cannot write here: this node does not lead, n1 does'];
+test('write() names the leader in its error when forwarding is off', () => {
+  const ended = ['Cannot write here: this node is not the leader, n1 is'];
   assert.deepEqual(forward([], { mayForward: false }), { ended, sent: 0 });
 });

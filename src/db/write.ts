@@ -35,18 +35,18 @@ import type { Ask, Questions } from './questions.ts';
 import { tryAgain } from './try-again.ts';
 import { refusesWait } from './waiting.ts';
 
-/** Work on its way to the leader. */
+/** A write to be executed on the leader. */
 export interface OutgoingWrite {
   readonly work: Work;
   readonly deadline: number;
-  /** Until when to wait for somebody to lead before giving up with `no-leader`. */
+  /** The write fails with `no-leader` if no leader is found by this time. */
   readonly leaderDeadline: number;
   readonly forward: boolean;
-  /** The name of the transaction that it goes on with; null: none. */
+  /** The name of the transaction to continue, or null. */
   readonly transaction: string | null;
-  /** It may leave a transaction open. */
+  /** Whether the write may leave a transaction open. */
   readonly mayStayOpen: boolean;
-  /** Null: it is executed as often as it is handed over. */
+  /** The idempotency key. If null, a repeated request is executed again. */
   readonly key: RequestKey | null;
   /** See `Pending`. */
   readonly isEarly?: boolean;
@@ -55,8 +55,8 @@ export interface OutgoingWrite {
 }
 
 /**
- * Executes work on the newest state; null: it takes long (see `Pending.run`). An error: its key
- * forbids to execute it.
+ * Executes statements on the newest state. Returns null if they need a worker thread (see
+ * `Pending.run`), or an error if the idempotency key forbids executing them.
  */
 export type Execute = (
   work: Work,
@@ -64,19 +64,18 @@ export type Execute = (
   terms: CommandTerms,
 ) => Uint8Array | QuorliteError | null;
 
-/** Time to end a transaction whose client has left: nothing else runs meanwhile. */
+/** Timeout for rolling back an abandoned transaction, which blocks other writes. */
 const ROLLBACK_MS = 10_000;
 
-/** What came of a write. */
+/** The result of a request, and the node that executed it. */
 export interface WrittenReply extends ForwardedReply {
-  /** The node that executed it; null: this one. */
+  /** The node that executed the request; null for this node. */
   readonly servedBy: NodeId | null;
 }
 
 /**
- * Takes work to the leader, wherever it is. Without a key it is handed over at most once: as long
- * as nothing was handed over it may try again; once it was, the outcome is what the log says, or
- * unknown. With a key it is handed over until the outcome is known.
+ * Routes writes to the leader. A write without an idempotency key is retried only if it certainly
+ * had no effect. A write with a key is retried until its outcome is known or it times out.
  */
 export class Writes {
   readonly #replica: Replica;
@@ -156,7 +155,7 @@ export class Writes {
     });
   }
 
-  /** The next request of a transaction goes to the node that has it, and to no other. */
+  /** Continues a transaction on the node that holds it. */
   #goOn(write: OutgoingWrite, name: string, settle: Settle<WrittenReply>): void {
     const self = this.#self();
     const node = nodeOf(name, self);
@@ -166,7 +165,7 @@ export class Writes {
     }
     const held = this.#open.take(name);
     if (held instanceof QuorliteError) {
-      // A client that lost a reply does not know the newest name, and can give it up all the same.
+      // Allow a rollback with an outdated name, because the client may have lost the last reply.
       if (isRollback(write.work)) this.#open.abandon(name);
       this.#recall(write, held, settle);
       return;
@@ -194,7 +193,7 @@ export class Writes {
     });
   }
 
-  /** A transaction is over. With a key its last request may have committed it: asks the leader. */
+  /** Handles a request on an ended transaction. With a key, asks the leader if it committed. */
   #recall(write: OutgoingWrite, error: QuorliteError, settle: Settle<WrittenReply>): void {
     if (write.key === null || !write.forward) {
       settle.reject(error);
@@ -206,12 +205,12 @@ export class Writes {
       { ...write, work, transaction: null, leaderDeadline },
       {
         resolve: (reply) => {
-          // Without an earlier reply, the key is used up now: it cannot be committed any more.
+          // If no reply was stored, this empty request used up the key, so no commit can follow.
           if (reply.body.length > 0) settle.resolve(reply);
-          else settle.reject(transactionEnded('it is over, and nothing of it has happened'));
+          else settle.reject(transactionEnded('it has ended and was rolled back'));
         },
         reject: (cause) => {
-          const text = `the transaction is over, and nobody knows how: ${cause.message}`;
+          const text = `the transaction ended with an unknown outcome: ${cause.message}`;
           const isKnown = cause.code === 'invalid-request' || cause.code === 'already-done';
           settle.reject(isKnown ? cause : unknownOutcome(text));
         },
@@ -220,8 +219,8 @@ export class Writes {
   }
 
   /**
-   * What the leader executes; `refusal` is set when the key of the request forbids that. `isDone`:
-   * it needed no thread, which in a transaction means that it was not executed.
+   * Builds the command for the leader. `refusal` is set if the idempotency key forbids execution.
+   * `isDone` is set if no worker thread was needed; in a transaction that means it did not run.
    */
   #commandOf(
     { work, key, mayStayOpen, reader }: OutgoingWrite,
@@ -241,7 +240,7 @@ export class Writes {
     return command;
   }
 
-  /** The name to go on with a transaction after a request; null when it is over. */
+  /** Returns the transaction name for the client's next request, or null after a normal end. */
   #keep(held: HeldTransaction<Transaction>): string | null {
     switch (held.state.state) {
       case 'none':
@@ -254,7 +253,7 @@ export class Writes {
     }
   }
 
-  /** Ends a transaction, if it is open, with which no client can go on. */
+  /** Rolls back an abandoned transaction if it is still open. */
   #rollBack(transaction: Transaction): void {
     const deadline = this.#clock.now() + ROLLBACK_MS;
     const command = { work: ROLLBACK, mayStayOpen: true, key: null };
@@ -285,7 +284,7 @@ export class Writes {
       } else if (answer.error === null) {
         const reply = decodeForwardedReply(answer.body, write);
         if (reply === null)
-          settle.reject(unknownOutcome('the answer of the leader cannot be understood'));
+          settle.reject(unknownOutcome('the response of the leader is malformed'));
         else settle.resolve({ ...reply, servedBy: leader });
       } else {
         const error = decodeError(answer.error, 'unknown-outcome');
@@ -296,7 +295,7 @@ export class Writes {
     write.reader?.whenLeft(leave);
   }
 
-  /** It was handed over, and this came of it. With a key that need not be the end. */
+  /** Handles the failure of a submitted write: retries it if that is safe, otherwise rejects. */
   #fail(write: OutgoingWrite, error: QuorliteError, settle: Settle<WrittenReply>): void {
     if (write.transaction !== null) this.#recall(write, error, settle);
     // A chain that is too short is often about to get a member.
@@ -309,7 +308,7 @@ export class Writes {
         resolve: (reply) => {
           settle.resolve(reply);
         },
-        // A later refusal says nothing about what was handed over before.
+        // Keep the unknown outcome: a failed retry says nothing about the first attempt.
         reject: (later) => {
           settle.reject(later.code === 'already-done' ? later : error);
         },
@@ -317,7 +316,7 @@ export class Writes {
     }
   }
 
-  /** Nothing was handed over: try again in a moment, unless there was time enough for a leader. */
+  /** Retries the write shortly, or rejects it if one of its deadlines has passed. */
   #wait(write: OutgoingWrite, settle: Settle<WrittenReply>, reason?: QuorliteError): void {
     const now = this.#clock.now();
     if (now >= write.deadline || now >= write.leaderDeadline) {
@@ -342,7 +341,7 @@ export class Writes {
       { ...forwarded, deadline, leaderDeadline: deadline, forward: false, reader },
       {
         resolve: (reply) => {
-          // Nobody will know its name.
+          // The client is gone and will never receive the transaction's name.
           if (reader.isGone && reply.transaction !== null) this.#open.abandon(reply.transaction);
           answer(null, encodeForwardedReply(reply, forwarded));
         },
