@@ -9,7 +9,7 @@ const FORMAT = formatToNumber({ ...PLAIN_FORMAT, protocol: 'typed' });
 /** A statement with its values. */
 export type Change = readonly [sql: string, ...values: Value[]];
 
-/** The first value that `sql` gives, or its error. */
+/** Runs a query and returns its first value, or its error message. */
 export async function ask(group: DatabaseGate, sql: string, timeoutMs: number): Promise<string> {
   const work = workOf([[sql]], false);
   const bounds = { ...NO_BOUNDS, timeoutMs, forward: false };
@@ -18,7 +18,7 @@ export async function ask(group: DatabaseGate, sql: string, timeoutMs: number): 
   return String(result?.kind === 'done' ? result.values[0] : result?.message);
 }
 
-/** Executes `sql`; gives its error, or null. */
+/** Executes `sql` and returns its error message, or null on success. */
 export async function run(
   group: DatabaseGate,
   sql: string,
@@ -29,7 +29,7 @@ export async function run(
   return result?.kind === 'error' ? result.message : null;
 }
 
-/** A request whose results `readTyped` reads. */
+/** Builds a request whose results can be parsed with `readTyped`. */
 export function workOf(statements: readonly Change[], transaction: boolean): Work {
   return {
     statements: statements.map(([sql, ...positional]) => ({ sql, positional, named: [] })),

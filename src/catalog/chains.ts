@@ -8,7 +8,7 @@ import type { Member } from '../raft/config.ts';
 import type { Change } from './ask.ts';
 import type { CatalogTable, Records } from './records.ts';
 
-/** A layout that is not stored by then is out of date. */
+/** Timeout for storing layouts. It is short because layouts quickly become outdated. */
 const SAVE_MS = 2000;
 
 const SCHEMA = 'CREATE TABLE IF NOT EXISTS chains (id INTEGER PRIMARY KEY, layout TEXT NOT NULL)';
@@ -49,7 +49,7 @@ export function viewOf(
   return { epoch, order: idsOf(order), joining: idsOf(joining), minimum, coordinator };
 }
 
-/** @throws {QuorliteError} `invalid-request` when it names an unknown node, zone or epoch */
+/** @throws {QuorliteError} `invalid-request` if the policy names an unknown node, zone or epoch */
 export function checkNames(
   { order = [], zones = [], restartEpoch = 0 }: Partial<ChainPolicy>,
   cluster: readonly Member[],
@@ -67,7 +67,7 @@ export function checkNames(
 export function checkMinimum(given: Partial<ChainPolicy>, cluster: readonly Member[]): void {
   const policy = { ...DEFAULT_POLICY, ...given };
   const nodes = cluster.filter(holdsData);
-  // Which zones the cluster chooses is not known here: all of them are the upper bound.
+  // The zones are not chosen yet, so assume all of them to get an upper bound.
   const isChosen = policy.zones.length === 0 && policy.zoneCount > 0;
   const widest = isChosen ? { ...policy, zoneCount: nodes.length } : policy;
   const { length } = place(widest, { key: '', nodes, healthy: nodes, members: [] });

@@ -3,17 +3,17 @@ import type { GroupId } from '../base/ids.ts';
 import type { Logger } from '../base/logger.ts';
 import { giveUp, type MakingParts } from './making.ts';
 
-/** How often it is looked at databases that are being made. */
+/** Interval between checks for abandoned database creations. */
 const LOOK_MS = 3000;
 
 /**
- * Ends what nobody will finish: a database whose maker has died, or cannot be reached for a while.
- * Every node does that; it changes nothing the second time.
+ * Aborts the creation of a database if the creating node has crashed or stays unreachable. Every
+ * node runs this cleanup, which is idempotent.
  */
 export class Cleaning {
   readonly #parts: MakingParts;
   readonly #logger: Logger;
-  /** Nobody was seen making them the last time. */
+  /** The databases that appeared abandoned at the previous check. */
   #abandoned = new Set<GroupId>();
   #timer: NodeJS.Timeout | null = null;
 
@@ -22,7 +22,7 @@ export class Cleaning {
     this.#logger = logger;
   }
 
-  /** The catalog may have databases that are being made. */
+  /** Schedules a check if the catalog has unfinished databases. */
   look(): void {
     if (this.#parts.followed.unfinished.length === 0) return;
     this.#timer ??= setTimeout(() => {

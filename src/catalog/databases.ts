@@ -27,19 +27,19 @@ import { CatalogTable, FORKED_SETTINGS } from './records.ts';
 import { Upkeep } from './upkeep.ts';
 import { CatalogUsers } from './users.ts';
 
-/** To look for a database that this node does not know. */
+/** Timeout for catching up with the leader, for example to look up an unknown database. */
 const FIND_MS = 5000;
 
-/** After a failure to learn what the cluster's databases are. */
+/** Delay before retrying a failed initial read of the catalog. */
 const RETRY_MS = 500;
 
 /**
- * The log of a database that takes the place of another goes on so much later, whatever is written
- * to the old one meanwhile: who waits for an index of the old one does not wait for ever.
+ * A replacement database starts this far above the old one's log index, so that reads waiting for
+ * any index of the old database can complete.
  */
 const INDEX_ROOM = 1_000_000_000;
 
-/** The databases of the catalog, each with a group of this node behind it. */
+/** Manages the databases listed in the catalog. Each is backed by a group on this node. */
 export class NodeDatabases implements Databases {
   readonly users: CatalogUsers;
   readonly #clock: Clock;
@@ -47,16 +47,16 @@ export class NodeDatabases implements Databases {
   readonly #random: Random;
   readonly #followed: FollowedDatabases;
   #parts: MakingParts | null = null;
-  /** This node has seen the catalog as it was after its start, or later. */
+  /** Whether this node has caught up with the catalog since it started. */
   #isCurrent = false;
-  /** Requests that come before are refused: nobody knows what they may do. */
+  /** Whether the users are loaded. Until then, requests cannot be authorized and are rejected. */
   #knowsUsers = false;
-  /** The catalog was complete when this node started, unlike that of a new node, or a lost one. */
+  /** Whether this node started with a usable catalog. False if it is new or lost the catalog. */
   #hadCatalog = false;
   #chains: ChainCatalog['records'] = new Map();
   #cleaning: Cleaning | null = null;
   #upkeep: Upkeep | null = null;
-  /** The read that is under way, and the one after it, which whoever comes meanwhile shares. */
+  /** The running catalog read, and the next one, which all callers in the meantime share. */
   #reading: Promise<void> = Promise.resolve();
   #next: Promise<void> | null = null;
 
@@ -82,20 +82,20 @@ export class NodeDatabases implements Databases {
     return this.#followed.main;
   }
 
-  /** The node takes part in a cluster: follows its catalog from now on. */
+  /** Starts tracking the catalog. Called once the node is a cluster member. */
   enter(node: DatabaseNode, catalog: ReplicatedDatabase): void {
     const table = new CatalogTable(catalog, this.#random);
     const catchUp = (timeoutMs: number): Promise<void> => this.#catchUp(timeoutMs);
     const parts = { node, table, followed: this.#followed, catchUp, making: new Set<number>() };
     this.#parts = parts;
     this.#hadCatalog = catalog.status().appliedIndex > 0 || node.hadEmptyCatalog;
-    // A witness makes no databases, and cannot finish what others have begun.
+    // A witness has no data, so it can neither create databases nor clean up after others.
     this.#cleaning = node.isWitness ? null : new Cleaning(parts, this.#logger);
     this.#upkeep = new Upkeep(parts, this.#clock, this.#logger);
     const departures = new Departures(parts, this.#logger);
     node.keepMembersUntil((id) => departures.isNoted(id));
     const follow = (): void => {
-      // A replica that is closed has nothing newer, and says so at once.
+      // After shutdown `whenNewer` fires immediately, so stop here to avoid an endless loop.
       if (this.#parts === null) return;
       catalog.whenNewer(follow);
       departures.look();
@@ -106,14 +106,14 @@ export class NodeDatabases implements Databases {
     follow();
     const begin = (): void => {
       if (this.#parts !== parts) return;
-      // Without a majority, what is here can still be read. A read can fail, too, and nobody is let
-      // in before one has succeeded.
+      // Retry until the catch-up succeeds: a new node accepts no clients before that. Existing
+      // local data stays readable in the meantime.
       this.#catchUp(FIND_MS, parts).catch(() => this.#clock.after(RETRY_MS, begin));
     };
     begin();
   }
 
-  /** The node has stopped. */
+  /** Stops background work and rejects all further requests with `reason`. */
   leave(reason: QuorliteError): void {
     this.#parts = null;
     this.#cleaning?.stop();
@@ -183,16 +183,16 @@ export class NodeDatabases implements Databases {
     );
     if (others.chain !== undefined)
       checkMinimum({ ...before.chain, ...others.chain }, this.#entered.node.members);
-    // A group never changes its protocol.
+    // A group cannot change its protocol, so move the data to a new group.
     if (protocol !== undefined && protocol !== before.protocol)
       return this.#move(name, name, JSON.stringify(change));
     const settings = JSON.stringify(others);
-    // A database that is about to replace it has a copy of the settings.
+    // Also update a pending replacement, which has its own copy of the settings.
     const sql = `UPDATE databases SET settings = json_patch(settings, ?1)
                  WHERE id = ?2 OR replaces = ?2`;
     const changed = await this.#entered.table.change([[sql, settings, BigInt(id)]], timeoutMs);
     if (changed.rowsAffected === 0)
-      throw new QuorliteError('moved', 'another database has taken its place: try again');
+      throw new QuorliteError('moved', 'the database was replaced: try again');
     await this.#catchUp(timeoutMs);
     return this.#describe(name);
   }
@@ -204,7 +204,7 @@ export class NodeDatabases implements Databases {
     await this.#catchUp(timeoutMs);
     this.#get(name);
     this.#keepFree(to);
-    // Another group: a node that does not know of it yet cannot write to this one by the old name.
+    // Use a new group, so that a node with an outdated catalog cannot write under the old name.
     await this.#move(name, to, '{}');
   }
 
@@ -273,7 +273,7 @@ export class NodeDatabases implements Databases {
     throw new QuorliteError('name-taken', `there is a database ${name} already`);
   }
 
-  /** What makes a copy of a group, for which there is room. */
+  /** Checks for free disk space and returns a function that writes a copy of the group. */
   async #copying(group: DatabaseGate): Promise<Source['write']> {
     await group.caughtUp(FIND_MS);
     this.#entered.node.keepRoom(group.status().databaseBytes);
@@ -303,7 +303,7 @@ export class NodeDatabases implements Databases {
     await this.#refresh();
   }
 
-  /** Follows what this node has of the catalog now. Reads never overtake each other. */
+  /** Reads the local catalog and applies it. Refreshes run one at a time. */
   #refresh(): Promise<void> {
     const read = async (): Promise<void> => {
       if (this.#parts === null) throw notEntered();
@@ -315,7 +315,7 @@ export class NodeDatabases implements Databases {
       const chains = await readChains(table, records);
       const wasMember = this.#hadCatalog && records.databases.some(({ id }) => node.had(id));
       this.#knowsUsers ||= isCurrent || wasMember;
-      // Before there are databases to use.
+      // Apply the users before making any database available.
       if (this.#knowsUsers && this.users.follow(users)) await table.persist();
       this.#chains = chains;
       node.followChains({ records: chains, index, save: this.#saving(table) });
@@ -348,7 +348,7 @@ export class NodeDatabases implements Databases {
   }
 }
 
-/** Ends with an error before the disk is full, or the file larger than the database may be. */
+/** Passes chunks through, and throws if they exceed `maxBytes` or would fill the disk. */
 async function* within(
   pieces: AsyncIterable<Uint8Array>,
   maxBytes: number,
@@ -379,6 +379,6 @@ function isFull(error: unknown): boolean {
 
 function keepMain(name: string, what: string): void {
   if (name !== MAIN) return;
-  const text = `Cannot ${what} ${MAIN}: requests that name no database are for it`;
+  const text = `Cannot ${what} ${MAIN}: it is the default database`;
   throw new QuorliteError('invalid-request', text);
 }

@@ -1,9 +1,7 @@
-// A node may leave the cluster only when no database has it as a member (M14). The groups of the
-// leader do not show that by themselves: it reads the catalog some time after a change, and a
-// request to create a database can arrive late, with founders that were chosen before.
-//
-// So the leader notes the departure in the catalog, and then reads the catalog. It knows every
-// database that was created before the note, and no later one has the node as a founder.
+// A node may leave the cluster only when no database has it as a member (M14). The leader's local
+// groups do not prove that: its view of the catalog lags, and a delayed request can still create a
+// database with the node as an initial member. So the leader records the departure in the catalog
+// and then reads the catalog. It then knows all earlier databases, and later ones exclude the node.
 
 import { messageOf, QuorliteError } from '../base/errors.ts';
 import type { Incarnation, NodeId } from '../base/ids.ts';
@@ -11,20 +9,20 @@ import type { Logger } from '../base/logger.ts';
 import type { Change } from './ask.ts';
 import type { MakingParts } from './making.ts';
 
-/** To change the catalog, or to catch up with it. */
+/** Timeout for changing the catalog or catching up with it. */
 const STEP_MS = 10_000;
 
-/** Notes that are kept. One is needed only while a request that is older can still arrive. */
+/** The number of departure records kept. Each matters only while older requests can arrive. */
 const NOTES_MAX = 1000;
 
 const PRUNE = `DELETE FROM departures WHERE id <= (SELECT max(id) FROM departures) - ${NOTES_MAX}`;
 
-/** The founders in ?3 without those that leave; all of them if none stays, as in `foundersIn`. */
+/** SQL for the initial members in ?3 minus departing nodes, or all of them if none would stay. */
 export const STAYING_FOUNDERS = `(
   SELECT iif(count(*) = 0, ?3, json_group_array(json(value))) FROM json_each(?3)
   WHERE value ->> 'incarnation' NOT IN (SELECT incarnation FROM departures))`;
 
-/** Notes in the catalog which nodes leave. For the leader of the cluster. */
+/** Records departing nodes in the catalog. Active only on the cluster leader. */
 export class Departures {
   readonly #parts: MakingParts;
   readonly #logger: Logger;
@@ -35,14 +33,14 @@ export class Departures {
     this.#logger = logger;
   }
 
-  /** Whether this node knows every database that `id` founds. If not, it starts to find out. */
+  /** Whether the departure of `id` is recorded and read back. If not, starts recording it. */
   isNoted(id: NodeId): boolean {
     this.look();
     const member = this.#parts.node.leaving.find((one) => one.id === id);
     return member !== undefined && this.#stages.get(member.incarnation) === 'noted';
   }
 
-  /** Starts to note new departures, and those whose note has failed. */
+  /** Starts recording new departures, and retries failed attempts. */
   look(): void {
     const leaving = new Set(this.#parts.node.leaving.map(({ incarnation }) => incarnation));
     for (const known of this.#stages.keys()) if (!leaving.has(known)) this.#stages.delete(known);
@@ -51,7 +49,7 @@ export class Departures {
       this.#stages.set(incarnation, 'noting');
       this.#note(incarnation).catch((error: unknown) => {
         this.#stages.delete(incarnation);
-        this.#logger.warn?.('Cannot note that a node leaves', { reason: messageOf(error) });
+        this.#logger.warn?.('Cannot record a node departure', { reason: messageOf(error) });
       });
     }
   }
@@ -60,7 +58,7 @@ export class Departures {
     const { table, catchUp } = this.#parts;
     const note: Change = ['INSERT INTO departures(incarnation) VALUES (?)', incarnation];
     await table.change([note, [PRUNE]], STEP_MS).catch((error: unknown) => {
-      // A cluster with full disks creates no databases, and must be able to replace its nodes.
+      // Ignore a full disk: no database can be created then, and nodes must remain replaceable.
       if (!(error instanceof QuorliteError && error.code === 'disk-full')) throw error;
     });
     await catchUp(STEP_MS);

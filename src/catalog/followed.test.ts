@@ -23,8 +23,8 @@ function recordsOf(names: Readonly<Record<GroupId, string>>, newestId: number): 
 }
 
 /**
- * A node whose groups answer with their number; it has those of `before` since its start, and files
- * of `left`.
+ * A stub node whose groups answer with their id. It started with the groups `before`, and has
+ * leftover files of the groups `left`.
  */
 function nodeOf(before: readonly GroupId[], left: readonly GroupId[] = []) {
   const groups = new Set<GroupId>(left);
@@ -45,7 +45,7 @@ function nodeOf(before: readonly GroupId[], left: readonly GroupId[] = []) {
   return { node: node as DatabaseNode, groups };
 }
 
-test('follow() with old records takes part in nothing that may have been removed', () => {
+test('follow() adds no unknown group from an outdated catalog', () => {
   const { node, groups } = nodeOf([4]);
   const followed = new FollowedDatabases(new SystemClock());
   followed.follow(node, recordsOf({ 1: 'main', 4: 'shop' }, 4), false);
@@ -55,7 +55,7 @@ test('follow() with old records takes part in nothing that may have been removed
   assert.deepEqual([...groups], [4, 5]);
 });
 
-test('follow() removes what the process before had begun to remove', () => {
+test('follow() completes removals that a previous run started', () => {
   const { node, groups } = nodeOf([1], [4, 9]);
   const followed = new FollowedDatabases(new SystemClock());
   followed.follow(node, recordsOf({ 1: 'main', 4: 'shop' }, 5), false);
@@ -65,13 +65,13 @@ test('follow() removes what the process before had begun to remove', () => {
   assert.deepEqual([...groups], [9, 1]);
 });
 
-test('follow() leads a name to the database that has it now', async () => {
+test('follow() routes a name to the database that currently has it', async () => {
   const { node } = nodeOf([]);
   const followed = new FollowedDatabases(new SystemClock());
   const group = (name: string): Promise<number> | undefined => followed.named(name)?.gate.copy('');
   followed.follow(node, recordsOf({ 1: 'main', 2: 'a' }, 2), true);
   assert.equal(await group('a'), 2);
-  // Renamed, and made anew, since this node looked.
+  // Since the last call, `a` was renamed and a new `a` was created.
   followed.follow(node, recordsOf({ 1: 'main', 3: 'b', 4: 'a' }, 4), true);
   assert.deepEqual([await group('a'), await group('b')], [4, 3]);
   followed.follow(node, recordsOf({ 1: 'main', 3: 'a' }, 4), true);

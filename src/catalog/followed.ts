@@ -10,24 +10,24 @@ import type { DatabaseRecord, Records } from './records.ts';
 /** A database of the catalog on this node. */
 export interface Followed {
   readonly record: DatabaseRecord;
-  /** That of its group. */
+  /** Access to the database's group. */
   readonly group: DatabaseGate;
 }
 
-/** A name, and what clients have who asked for it. */
+/** The group that a name currently refers to, and the handle that clients use for that name. */
 interface Named {
   readonly id: GroupId;
-  /** It stays the same when another database takes the place of this one. */
+  /** This handle stays valid when the database is replaced. */
   readonly gate: DatabaseGate;
 }
 
-/** What this node does about the records of the catalog: takes part in groups, and gives names. */
+/** Keeps this node's groups and database names in sync with the catalog. */
 export class FollowedDatabases {
   readonly main: DatabaseGate;
   readonly #clock: Clock;
   readonly #byId = new Map<GroupId, Followed>();
   #names: ReadonlyMap<string, Named> = new Map();
-  /** It has followed records as they were after its start. */
+  /** Whether an up-to-date catalog has been applied since the node started. */
   #isCurrent = false;
 
   constructor(clock: Clock) {
@@ -35,12 +35,12 @@ export class FollowedDatabases {
     this.main = new DatabaseGate(clock);
   }
 
-  /** The names that there are, in order. */
+  /** All database names, sorted. */
   get names(): readonly string[] {
     return [...this.#names.keys()];
   }
 
-  /** The database of a name; undefined: there is none. */
+  /** Returns the database called `name`, or undefined. */
   named(name: string): (Named & Followed) | undefined {
     const named = this.#names.get(name);
     const followed = named === undefined ? undefined : this.#byId.get(named.id);
@@ -51,32 +51,31 @@ export class FollowedDatabases {
     return this.#byId.get(id);
   }
 
-  /** Those that are being made. */
+  /** The databases that are still being created. */
   get unfinished(): readonly DatabaseRecord[] {
     return [...this.#byId.values()].map(({ record }) => record).filter(({ name }) => name === null);
   }
 
   /**
-   * Takes part in what is new, gives names, and removes what is gone. Old records may have
-   * databases that all others have removed: only with `isCurrent` this node takes part in what it
-   * does not have, or it would found them again.
+   * Adds new groups, updates names and removes dropped groups. A group that this node does not have
+   * is added only if `isCurrent`, because an outdated catalog could re-create a dropped database.
    */
   follow(node: DatabaseNode, { databases, newestId }: Records, isCurrent: boolean): void {
     for (const record of databases) {
       if (!isCurrent && !this.#byId.has(record.id) && !node.had(record.id)) continue;
       const group = this.#byId.get(record.id)?.group ?? this.#add(node, record);
       this.#byId.set(record.id, { record, group });
-      // A chain does not sleep. The node that makes one from a copy opens it after that.
-      // When others have given it up, it has no maker, but this node may still be copying.
+      // Chains stay in memory, but must not be opened while this node may still be writing their
+      // initial copy. That includes a creation that other nodes aborted (empty `maker`).
       const mayBeMine = record.maker === node.incarnation || record.maker === '';
       if (record.settings.protocol === 'chain' && !mayBeMine) node.keepAwake(record.id, group);
-      // Until it has its name, it is read and checked as a whole.
+      // An unfinished database uses the default limits, so that it can be checked in full.
       node.limit(record.id, record.name === null ? DEFAULT_SETTINGS : record.settings);
     }
     this.#nameAll(node, databases);
     const ids = new Set(databases.map(({ id }) => id));
     const here = new Set(this.#byId.keys());
-    // The process before may have died while it removed a group.
+    // A previous run may have crashed while removing a group.
     if (isCurrent && !this.#isCurrent) for (const id of node.stored) here.add(id);
     this.#isCurrent = isCurrent;
     for (const id of here) {
@@ -87,12 +86,12 @@ export class FollowedDatabases {
     }
   }
 
-  /** Those that have a name. */
+  /** All fully created databases. */
   get all(): readonly Followed[] {
     return [...this.#byId.values()].filter(({ record }) => record.name !== null);
   }
 
-  /** The node has stopped. */
+  /** Makes all databases reject requests with `reason`. */
   leave(reason: QuorliteError): void {
     this.main.leave(reason);
     for (const { gate } of this.#names.values()) gate.leave(reason);

@@ -8,22 +8,22 @@ import { ask, type Change } from './ask.ts';
 import type { FollowedDatabases } from './followed.ts';
 import { type CatalogTable, FORKED_SETTINGS, SETTINGS } from './records.ts';
 
-/** To change the catalog, or to have the old database refuse writes. */
+/** Timeout for one short step, such as a catalog change. */
 const STEP_MS = 10_000;
 
-/** The old database refuses writes as soon as the transaction that is open there has ended. */
+/** Timeout for closing the old database, which must wait for an open transaction to end. */
 const CLOSE_MS = 90_000;
 
-/** To read the whole of a new database, and to send it to the others. */
+/** Timeout for checking a new database and replicating it to the other nodes. */
 const CHECK_MS = 3_600_000;
 
-/** How often it is looked whether others have the new database. */
+/** Polling interval while a new database is being replicated. */
 const LOOK_MS = 20;
 
-/** Once a majority has it, the others get so much more time. */
+/** Extra time for the remaining nodes once a majority has the new database. */
 const OTHERS_MS = 5000;
 
-/** One at a time: who gives up takes the old one into use again, which others may have closed. */
+/** Starts a creation. Allows one replacement per database, since an abort reopens the old one. */
 const BEGIN = `INSERT INTO databases(maker, replaces, settings)
   SELECT ?2, ?3, json_patch(iif(?3 IS NULL, ${FORKED_SETTINGS}, ${SETTINGS}), ?4)
   WHERE ?3 IS NULL OR
@@ -31,38 +31,38 @@ const BEGIN = `INSERT INTO databases(maker, replaces, settings)
 
 const UNFINISHED = 'WHERE id = ? AND name IS NULL';
 
-/** What making a database needs of its node. */
+/** The dependencies for creating a database. */
 export interface MakingParts {
   readonly node: DatabaseNode;
   readonly table: CatalogTable;
   readonly followed: FollowedDatabases;
-  /** Numbers of the databases that this process makes. */
+  /** The ids of the databases that this process is creating. */
   readonly making: Set<GroupId>;
-  /** Follows the catalog as it is now. */
+  /** Catches up with the catalog's leader and applies the catalog locally. */
   readonly catchUp: (timeoutMs: number) => Promise<void>;
 }
 
-/** What a new database is made of. */
+/** The name, settings and content of a new database. */
 export interface Source {
   readonly name: string;
-  /** The database of that name, whose place it takes; null: there is none. */
+  /** The database to replace, or null. */
   readonly replaces: GroupId | null;
-  /** The database whose settings it gets; null: it has the usual ones. */
+  /** The database to copy the settings from; null for the defaults. */
   readonly like: GroupId | null;
-  /** Settings that differ from those, as JSON. */
+  /** Overrides of those settings, as JSON. */
   readonly patch?: string;
   readonly write: WriteCopy;
-  /** It is a copy of the one it replaces, which takes no requests from the beginning. */
+  /** Whether this is a copy of the database it replaces, which is then closed before copying. */
   readonly isMove?: boolean;
-  /** Whether its content is from elsewhere, and may be damaged. */
+  /** Whether the content comes from outside the cluster and needs an integrity check. */
   readonly isForeign: boolean;
-  /** When nobody waits any more, it is given up. */
+  /** Signals that the client disconnected, which aborts the creation. */
   readonly reader?: Reader | undefined;
 }
 
 /**
- * Makes a database out of a copy: its group is founded here, under no name; when a majority has it,
- * it gets the name. Until then nobody sees it, and what fails or is interrupted changes nothing.
+ * Creates a database from a copy. Its group starts on this node without a name, and gets the name
+ * once a majority has the data. Until then it is invisible, and a failure changes nothing.
  *
  * @throws {QuorliteError} `name-taken`, `invalid-request`, `disk-full`, and others
  */
@@ -79,20 +79,20 @@ export async function makeDatabase(parts: MakingParts, source: Source): Promise<
     const made = followed.get(id);
     if (made?.record.maker !== node.incarnation) throw givenUp();
     const { group } = made;
-    // From now on it is in use, and awake.
+    // These requests also wake the new group.
     await Promise.all([whenReplicated(parts, id, group), isForeign ? check(group) : null]);
-    // The one that it is a copy of may have refused requests.
+    // A copy of a closed database is closed too.
     if (!isForeign) await group.reopen(null, STEP_MS);
-    if (!isWanted) throw new QuorliteError('moved', 'nobody waits for the new database');
+    if (!isWanted) throw new QuorliteError('moved', 'the client cancelled the request');
     const wasOpen = await closeOld(parts, id, replaces);
-    // The copy may lack what was written since.
+    // The old database was reopened in the meantime, so the copy may lack writes.
     if (isMove && wasOpen) throw givenUp();
     const sql = 'UPDATE databases SET name = ?, maker = NULL, replaces = NULL WHERE id = ?';
     return [sql, name, BigInt(id)];
   });
 }
 
-/** Removes a database for good. @throws {QuorliteError} `unknown-outcome` and others */
+/** Deletes a database permanently. @throws {QuorliteError} `unknown-outcome` and others */
 export async function dropDatabase(parts: MakingParts, old: GroupId): Promise<void> {
   await prepare(parts, { replaces: old, like: null }, async (id) => {
     await closeOld(parts, id, old);
@@ -101,8 +101,9 @@ export async function dropDatabase(parts: MakingParts, old: GroupId): Promise<vo
 }
 
 /**
- * Has `run` prepare what takes the place of the database `replaces`, and say how that begins. The
- * old one refuses requests before, in its own log: a node with an old catalog cannot use it.
+ * Reserves a catalog row and calls `run`, which returns the statement that completes the change.
+ * That statement commits together with the removal of `replaces`. `run` must first close the old
+ * database through its own log, so that nodes with an outdated catalog cannot use it.
  */
 async function prepare(
   parts: MakingParts,
@@ -122,7 +123,7 @@ async function prepare(
   try {
     await catchUp(STEP_MS);
     const begin = await run(id);
-    // Nothing happens when another node has given it up meanwhile.
+    // These statements have no effect if another node has aborted the operation.
     const isMine = 'EXISTS (SELECT 1 FROM databases WHERE id = ? AND maker = ?)';
     const remove = `DELETE FROM databases WHERE id = ? AND ${isMine}`;
     const [sql, ...values] = begin;
@@ -144,22 +145,22 @@ async function prepare(
   }
 }
 
-/** Ends the making of a database that will not be finished, whoever had begun it. */
+/** Aborts an unfinished database creation, which any node may have started. */
 export async function giveUp(
   { table, followed, catchUp }: MakingParts,
   { id, replaces }: { readonly id: GroupId; readonly replaces: GroupId | null },
 ): Promise<void> {
-  // From now on nothing can take the place of the old one.
+  // Clearing `maker` prevents the creation from completing.
   await table.change([[`UPDATE databases SET maker = '' ${UNFINISHED}`, BigInt(id)]], STEP_MS);
   await catchUp(STEP_MS);
-  // What failed may have been only the answer.
+  // The creation may have succeeded, with only its response lost.
   if ((followed.get(id)?.record.name ?? null) !== null) return;
   if (replaces !== null) await followed.get(replaces)?.group.reopen(id, STEP_MS);
   await table.change([[`DELETE FROM databases ${UNFINISHED}`, BigInt(id)]], STEP_MS);
   await catchUp(STEP_MS);
 }
 
-/** Has the old database refuse requests; false: it did before. */
+/** Makes the old database reject requests. Returns false if it was already closed. */
 async function closeOld(
   { node, followed, catchUp }: MakingParts,
   id: GroupId,
@@ -173,10 +174,10 @@ async function closeOld(
 }
 
 function givenUp(): QuorliteError {
-  return new QuorliteError('moved', 'this node was away, and others gave it up: try again');
+  return new QuorliteError('moved', 'aborted while this node was unreachable: try again');
 }
 
-/** Waits until others have a new database, too. This node leads it, as the first that had it. */
+/** Waits until a new database is replicated, keeping its leadership on this node. */
 async function whenReplicated(
   { node, followed }: MakingParts,
   id: GroupId,
@@ -186,7 +187,7 @@ async function whenReplicated(
   let since: number | null = null;
   for (;;) {
     if (followed.get(id)?.record.maker !== node.incarnation) throw givenUp();
-    // The database that it replaces may be refusing requests meanwhile.
+    // Fail instead of waiting, because the database being replaced may already be closed.
     if (node.lacksNodes(id)) {
       const text = 'Cannot make the database: its chain has too few members';
       throw new QuorliteError('unavailable', `${text}. Start the nodes that are down`);
@@ -201,10 +202,10 @@ async function whenReplicated(
   }
 }
 
-/** Has SQLite read all of a new database. @throws {QuorliteError} `invalid-request` when damaged */
+/** Runs an integrity check. @throws {QuorliteError} `invalid-request` if it finds damage */
 async function check(group: DatabaseGate): Promise<void> {
   const said = await ask(group, 'PRAGMA integrity_check(1)', CHECK_MS).catch((error: unknown) => {
-    // Such as a schema that makes no sense: SQLite does not even begin.
+    // Some damage, such as a malformed schema, makes SQLite fail before the check starts.
     if (error instanceof QuorliteError && error.code === 'disk') return error.message;
     throw error;
   });

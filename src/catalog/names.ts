@@ -1,17 +1,16 @@
 import { QuorliteError } from '../base/errors.ts';
 
-/** The database that requests without a name are for. It is always there. */
+/** The default database, for requests that do not name one. It always exists. */
 export const MAIN = 'main';
 
 const LENGTH_MAX = 64;
 
-/** So many names are told to somebody who asked for another one. */
+/** Maximum number of existing names listed in an `unknown-database` error. */
 const TOLD_MAX = 20;
 
 /**
- * Whether a database can have this name.
- *
- * @throws {QuorliteError} `invalid-request`, with what is allowed
+ * Validates a database name.
+ * @throws {QuorliteError} `invalid-request`, explaining the naming rules
  */
 export function checkName(name: string): void {
   const isUsable = name.length <= LENGTH_MAX && /^[\p{L}\p{N}_][\p{L}\p{N}_.-]*$/u.test(name);
@@ -19,7 +18,7 @@ export function checkName(name: string): void {
   throw new QuorliteError(
     'invalid-request',
     `Cannot name a database ${JSON.stringify(name.slice(0, 2 * LENGTH_MAX))}: a name has 1 to ` +
-      `${LENGTH_MAX} letters, digits, and "_", "-" or ".", and begins with none of the last two`,
+      `${LENGTH_MAX} letters, digits, and "_", "-" or ".", and must not start with "-" or "."`,
   );
 }
 

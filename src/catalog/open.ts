@@ -6,10 +6,11 @@ import { SystemClock, SystemRandom } from '../host/system.ts';
 import { NodeDatabases } from './databases.ts';
 
 /**
- * Starts a node: opens its data directory, listens for other nodes, and takes part in its cluster,
- * or looks for one. Resolves when its databases can be used, or when it needs other nodes for that:
- * until it is a member its databases answer `not-ready` then. A server that listens
- * before the node is open can be given `databases`, which become the node's.
+ * Starts a node: opens its data directory, listens for peers, and resumes or joins a cluster.
+ * Resolves when the databases are usable, or earlier if the node must wait for other nodes; the
+ * databases then answer `not-ready` until it has joined.
+ *
+ * Pass `databases` if a server needs that object before the node is open.
  *
  * @throws {QuorliteError} as `DatabaseNode.open`
  */
@@ -48,13 +49,13 @@ export async function openNode(
     leaveCluster: () => node.leaveCluster(),
     stop: async () => {
       await node.stop();
-      leave('it was asked to');
+      leave('shutdown was requested');
       ended.resolve(null);
     },
   };
 }
 
-/** The databases of a node that is not open yet, whose catalog adds to `users`. */
+/** Creates the `NodeDatabases` for a node that is not open yet. It keeps `users` up to date. */
 export function makeDatabases({
   logger,
   users,

@@ -9,22 +9,22 @@ import { readTyped, type TypedResult } from '../result/typed-reader.ts';
 import { type Change, workOf } from './ask.ts';
 import { MAIN } from './names.ts';
 
-/** To read what this node has, which needs nobody else. */
+/** Timeout for reading the local copy of the catalog. */
 export const READ_MS = 30_000;
 
-/** What the catalog says of a database. */
+/** The catalog's record of a database. */
 export interface DatabaseRecord {
-  /** Its group's number. It is never given to another one. */
+  /** The group id. Ids are never reused. */
   readonly id: number;
-  /** Null while it is being made. */
+  /** Null while the database is being created. */
   readonly name: string | null;
-  /** Who founds the group; empty when one node does, or has done that. */
+  /** The group's initial members; empty if a single node creates the group. */
   readonly founders: readonly Member[];
-  /** While it is being made: the incarnation of the node that does, and whom it will replace. */
+  /** Set during creation: the creating node's incarnation, and the database being replaced. */
   readonly maker: string | null;
   readonly replaces: number | null;
   readonly settings: DatabaseSettings;
-  /** When that was last begun, milliseconds since 1970; null: it is not known. */
+  /** When the last optimize and vacuum started, in Unix milliseconds; null if unknown. */
   readonly optimizedMs: number | null;
   readonly vacuumedMs: number | null;
 }
@@ -32,17 +32,17 @@ export interface DatabaseRecord {
 /** The databases as of one entry of the catalog. */
 export interface Records {
   readonly databases: readonly DatabaseRecord[];
-  /** No database had a larger number until now. */
+  /** The highest database id assigned so far. */
   readonly newestId: number;
 }
 
-/** What a change of the catalog did; of its last statement. */
+/** The result of the last statement of a catalog change. */
 export interface Changed {
   readonly rowsAffected: number;
   readonly lastInsertRowid: number;
 }
 
-/** What is there as long as nobody has made another one. */
+/** The record of `main` in a new cluster. */
 export const ONLY: DatabaseRecord = {
   id: 1,
   name: MAIN,
@@ -54,7 +54,7 @@ export const ONLY: DatabaseRecord = {
   vacuumedMs: null,
 };
 
-/** As long as nobody has changed it, the catalog is empty. */
+/** The implied content of a catalog that has never been written to. */
 const MAIN_ONLY: Records = {
   databases: [ONLY],
   newestId: 1,
@@ -96,10 +96,10 @@ type Row = [
 export const SETTINGS = `ifnull(
   (SELECT json_remove(settings, '$.chain.restartEpoch') FROM databases WHERE id = ?1), '{}')`;
 
-/** The same without sinks: their receivers expect the changes of one database. */
+/** Like `SETTINGS` but without sinks, whose receivers expect changes from only one database. */
 export const FORKED_SETTINGS: string = `json_remove(${SETTINGS}, '$.sinks')`;
 
-/** What to ask the catalog for `recordsIn`. */
+/** The catalog query whose result `recordsIn` parses. */
 export const READ_RECORDS: Work = workOf([[READ]], true);
 
 /** Reads and changes the table of databases in the catalog, which is a database like any other. */
@@ -112,12 +112,12 @@ export class CatalogTable {
     this.#random = random;
   }
 
-  /** The last entry that a read from now on will see. */
+  /** The applied index. Later reads see at least this entry. */
   get index(): number {
     return this.#catalog.status().appliedIndex;
   }
 
-  /** What this node has now. */
+  /** Reads the database records from the local copy of the catalog. */
   async read(): Promise<Records> {
     const { body } = await this.#catalog.query({
       ...NO_BOUNDS,
@@ -129,7 +129,7 @@ export class CatalogTable {
     return recordsIn(body);
   }
 
-  /** The rows of a query with two columns, as this node has them now; none without its table. */
+  /** Runs a two-column query locally. Returns an empty map if the table does not exist. */
   async readPairs(sql: string): Promise<ReadonlyMap<string, string>> {
     const { body } = await this.#catalog.query({
       ...NO_BOUNDS,
@@ -153,7 +153,7 @@ export class CatalogTable {
     return pairs;
   }
 
-  /** Makes durable what this node has: it begins with that when it starts without the others. */
+  /** Makes the local catalog durable, so that it is available after a restart without peers. */
   async persist(): Promise<void> {
     await this.#catalog.compact();
   }
@@ -164,7 +164,7 @@ export class CatalogTable {
   }
 
   /**
-   * Executes statements together, once, however often they have to be sent.
+   * Executes statements in one transaction, at most once even if the request is retried.
    *
    * @throws {QuorliteError} `name-taken`
    */
@@ -191,7 +191,7 @@ export class CatalogTable {
   }
 }
 
-/** Reads what the catalog answers to `READ_RECORDS`. */
+/** Parses the result of `READ_RECORDS`. */
 export function recordsIn(body: Uint8Array): Records {
   const [result] = readTyped(body, false);
   if (result?.kind === 'done') return recordsOf(result.values);
@@ -208,11 +208,11 @@ function recordsOf(values: readonly unknown[]): Records {
     databases.push({
       id,
       name,
-      // Older nodes know no roles.
+      // Records written by older versions have no role.
       founders: (JSON.parse(founders) as Member[]).map((one) => ({ ...PLAIN_ROLE, ...one })),
       maker,
       replaces,
-      // A newer node may know more of them.
+      // Not validated, because a newer version may have stored additional settings.
       settings: settingsOf(JSON.parse(settings) as Partial<DatabaseSettings>),
       optimizedMs,
       vacuumedMs,
@@ -221,7 +221,7 @@ function recordsOf(values: readonly unknown[]): Records {
   return { databases, newestId: Number(values[COLUMNS - 1] ?? 1) };
 }
 
-/** A database with sinks keeps its changes. */
+/** Fills in the defaults, and enables change recording if the database has sinks. */
 function settingsOf(given: Partial<DatabaseSettings>): DatabaseSettings {
   const settings = { ...DEFAULT_SETTINGS, ...given };
   const changes = settings.changes || Object.keys(settings.sinks).length > 0;

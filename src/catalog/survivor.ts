@@ -12,14 +12,13 @@ import { READ_MS, READ_RECORDS, recordsIn } from './records.ts';
 
 export type { KeptDatabase, Survivor } from '../host/survivor.ts';
 
-/** Nothing is written here. */
+/** Minimal limits, since recovery runs no write requests. */
 const LIMITS = { readWorkers: 1, writeTimeoutMs: READ_MS, limits: () => DEFAULT_SETTINGS };
 
 /**
- * Opens the data directory of a node that does not run and whose cluster has lost its majority.
- *
- * @throws {QuorliteError} `configuration` when the node has nothing of a cluster, `locked`,
- *   `corrupt`, `wrong-version`, `disk`, `disk-full`
+ * Opens the data directory of a stopped node whose cluster has lost its majority.
+ * @throws {QuorliteError} `configuration` if it holds no cluster data; `locked`, `corrupt`,
+ * `wrong-version`, `disk`, `disk-full`
  */
 export function openSurvivor(directory: string, logger: Logger): Promise<Survivor> {
   const shared = { sqlite: new SharedSqlite(), slots: new ThreadSlots(1) };

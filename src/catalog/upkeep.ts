@@ -7,21 +7,21 @@ import { ask, run } from './ask.ts';
 import type { Followed } from './followed.ts';
 import type { MakingParts } from './making.ts';
 
-/** A database is quiet when nobody has written to it between two looks. It sleeps later. */
+/** Check interval. A database counts as idle if it had no write between two checks. */
 const LOOK_MS = 3000;
 
-/** Of a database that nobody has configured it is not known when it was optimized last. */
+/** Delay from startup to the first maintenance if the time of the last one is unknown. */
 const FIRST_MS = 3_600_000;
 
 const STEP_MS = 10_000;
 
-/** Others that want to write wait so long at most. */
+/** Timeout of one maintenance statement, which blocks other writes. */
 const WORK_MS = 60_000;
 
-/** Renews the statistics of every table that has changed much, whoever has used it. */
+/** Updates the statistics of all heavily changed tables, not only those this connection used. */
 const OPTIMIZE = 'PRAGMA optimize(0x10002)';
 
-/** All pages that are in use go through the log. */
+/** Size limit for automatic VACUUM, which sends every used page through the log. */
 const VACUUM_BYTES_MAX = 268_435_456;
 const ROOM = `SELECT CASE
     WHEN free * 10 < pages THEN 'little'
@@ -35,15 +35,15 @@ const ROOM = `SELECT CASE
 type Column = 'optimized' | 'vacuumed';
 
 /**
- * Optimizes and vacuums the databases that this node leads, as often as their settings say, when
- * nobody writes to them. Those that sleep are left alone until somebody has used them again.
+ * Optimizes and vacuums the databases that this node leads, at their configured intervals and only
+ * while they get no writes. Sleeping databases are skipped.
  */
 export class Upkeep {
   readonly #parts: MakingParts;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #startedMs: number;
-  /** The last change of databases that are due. */
+  /** For each database due for maintenance, the index of its last change at the previous check. */
   #seen = new Map<GroupId, Index>();
   /** Null once this node has stopped. */
   #timer: Timer | null;
@@ -63,11 +63,11 @@ export class Upkeep {
 
   #lookLater(): Timer {
     return this.#clock.after(LOOK_MS, () => {
-      // One after the other: each can keep a processor busy.
+      // Schedule the next check only after this one ends, because maintenance is CPU-heavy.
       const end = (): void => {
         if (this.#timer !== null) this.#timer = this.#lookLater();
       };
-      // A database may leave meanwhile.
+      // Ignore errors: a database may be dropped during the check.
       this.#look().then(end, end);
     });
   }
@@ -96,17 +96,17 @@ export class Upkeep {
     }
   }
 
-  /** Opens a database that was closed for another one which will never replace it. */
+  /** Reopens a database whose replacement was aborted. */
   async #reopen({ record, group }: Followed): Promise<void> {
     const { followed, catchUp } = this.#parts;
     const by = group.closedBy;
     await catchUp(STEP_MS);
-    // If that database has been finished, this one is gone.
+    // Do nothing if the replacement has completed or is still in progress.
     if (followed.get(record.id) === undefined || followed.get(by) !== undefined) return;
     await group.reopen(by, STEP_MS);
   }
 
-  /** What is to be done for a database. */
+  /** Returns the maintenance tasks that are due for a database. */
   #dueOf({ record }: Followed): readonly Column[] {
     const { settings, optimizedMs, vacuumedMs } = record;
     const { optimizeIntervalMs, vacuumIntervalMs } = settings;
@@ -122,10 +122,10 @@ export class Upkeep {
     return this.#clock.calendar() >= nextMs;
   }
 
-  /** Gives why it could not be done, or null. */
+  /** Runs one maintenance task. Returns the reason for a failure, or null. */
   async #keepUp({ record, group }: Followed, column: Column): Promise<string | null> {
     const { table, catchUp } = this.#parts;
-    // Before: what fails is not tried again at once, and no other node does the same.
+    // Record the time first, so that neither this node nor another repeats the task right away.
     const sql = `UPDATE databases SET ${column} = ? WHERE id = ?`;
     const now = BigInt(Math.floor(this.#clock.calendar()));
     await table.change([[sql, now, BigInt(record.id)]], STEP_MS);

@@ -19,7 +19,7 @@ class FakeCatalog {
     catchUp: () => Promise.resolve(this.#follow()),
   }));
 
-  /** What is kept of a user. */
+  /** Returns the stored document of a user. */
   documentOf(name: string): unknown {
     const row = this.database.prepare('SELECT document FROM users WHERE name = ?').get(name);
     return JSON.parse(String(row?.['document'])) as unknown;
@@ -41,7 +41,7 @@ class FakeCatalog {
   }
 }
 
-test('set() changes what it names, and nothing else', async () => {
+test('set() changes only the given fields', async () => {
   const { users } = new FakeCatalog();
   const root = { password: 'r', perms: ['all'] };
   await users.add('root', root, TIMEOUT_MS);
@@ -86,9 +86,9 @@ test('names that are taken or unknown are refused', async () => {
     await assert.rejects(users.add('ann', fields, TIMEOUT_MS), { code: 'invalid-request' });
 });
 
-test('somebody who can log in may always change users', async () => {
+test('at least one user who can log in always keeps the right to manage users', async () => {
   const { users } = new FakeCatalog();
-  const locked = { code: 'invalid-request', message: /^nobody could change users any more/ };
+  const locked = { code: 'invalid-request', message: /^no administrator would remain/ };
   await assert.rejects(users.add('root', { perms: ['all'] }, TIMEOUT_MS), locked);
   await users.add('root', { perms: ['all'], password: 'r' }, TIMEOUT_MS);
   await assert.rejects(users.set('root', { password: null }, TIMEOUT_MS), locked);
@@ -115,7 +115,7 @@ test('a user with rights of a newer version can be removed, but not changed', as
   );
 });
 
-test('two who remove each other at the same time do not let everybody in', async () => {
+test('two administrators who remove each other at once do not disable authentication', async () => {
   const { users } = new FakeCatalog();
   for (const name of ['ann', 'bob'])
     await users.add(name, { password: name, perms: ['all'] }, TIMEOUT_MS);

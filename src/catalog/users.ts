@@ -16,24 +16,24 @@ const SCHEMA: Change = [
 
 const TOKEN_BYTES = 32;
 
-/** So many may change one user at a time; the next one is told. */
+/** Attempts to update a user that is being changed concurrently, before reporting an error. */
 const TRIES_MAX = 5;
 
 /** A user in the catalog. */
 type Row = readonly [name: string, document: string];
 
-/** What the directory needs of the catalog. */
+/** The catalog operations that `CatalogUsers` uses. */
 export interface UsersParts {
   readonly table: CatalogTable;
-  /** Follows the catalog as it is now. */
+  /** Catches up with the catalog's leader and applies the catalog locally. */
   readonly catchUp: (timeoutMs: number) => Promise<void>;
 }
 
-/** The users in the catalog, which this node follows. */
+/** Manages the users stored in the catalog, and keeps this node's user list in sync. */
 export class CatalogUsers implements UserDirectory {
   readonly #users: Users;
   readonly #parts: () => UsersParts;
-  /** The document of each, by name. */
+  /** Each user's JSON document, by user name. */
   #documents: ReadonlyMap<string, string> = new Map();
 
   constructor(users: Users, parts: () => UsersParts) {
@@ -42,7 +42,7 @@ export class CatalogUsers implements UserDirectory {
     users.expect();
   }
 
-  /** Takes over what the catalog has now; gives whether that is news. */
+  /** Applies the users read from the catalog. Returns whether they changed. */
   follow(documents: ReadonlyMap<string, string>): boolean {
     const isNew = !isDeepStrictEqual(documents, this.#documents);
     this.#documents = documents;
@@ -100,7 +100,7 @@ export class CatalogUsers implements UserDirectory {
     });
   }
 
-  /** Changes a user as nobody else has changed its document meanwhile; null removes it. */
+  /** Updates a user with compare-and-swap. If `change` returns null, the user is removed. */
   async #change(
     username: string,
     timeoutMs: number,
@@ -120,11 +120,12 @@ export class CatalogUsers implements UserDirectory {
       await catchUp(timeoutMs);
       if (rowsAffected === 1) return infoOf(user ?? parseUser({ username }));
     }
-    throw new QuorliteError('overloaded', `others change the user ${username} at the same time`);
+    throw new QuorliteError('overloaded', `the user ${username} is being changed concurrently`);
   }
 
   /**
-   * Who else must be able to change users once `username` is `user`; null: nobody.
+   * Returns another administrator that must still exist after this change, or null if none is
+   * needed.
    *
    * @throws {QuorliteError} `invalid-request` when there is no such user
    */
@@ -135,7 +136,7 @@ export class CatalogUsers implements UserDirectory {
     if (manager !== undefined) return manager;
     throw new QuorliteError(
       'invalid-request',
-      'nobody could change users any more: first make one with a password and the permission "all"',
+      'no administrator would remain: first add a user with a password and the permission "all"',
     );
   }
 
@@ -144,13 +145,13 @@ export class CatalogUsers implements UserDirectory {
       return existing(this.#documents.get(username) ?? null, username);
     } catch (cause) {
       if (!(cause instanceof QuorliteError)) throw cause;
-      // A newer node gave it rights that are not known here.
+      // A newer version stored rights that this one does not know. Deny the user all access.
       return { username, password: null, tokens: [], ...NO_GRANTS };
     }
   }
 }
 
-/** Changes a user as long as it is as `before`, and the manager beside it, if one has to be. */
+/** Builds an update that applies only if the user and `manager` (if given) are unchanged. */
 function updateOf({
   username,
   before,
@@ -176,10 +177,8 @@ function updateOf({
 }
 
 /**
- * The user of a document.
- *
- * @throws {QuorliteError} `invalid-request`, also for rights that only newer nodes know: they would
- *   be lost
+ * Parses a user's JSON document.
+ * @throws {QuorliteError} `invalid-request` if it is missing or has rights unknown to this version
  */
 function existing(document: string | null, username: string): User {
   if (document === null) throw unknown(username);
@@ -190,7 +189,7 @@ function unknown(username: string): QuorliteError {
   return new QuorliteError('invalid-request', `there is no user ${username} in the catalog`);
 }
 
-/** Checks what is said about a user, and has the hash in the place of its password. */
+/** Validates a user's fields and replaces a plain password with its hash. */
 async function withHash(username: string, given: unknown): Promise<object> {
   if (typeof given !== 'object' || given === null || 'tokens' in given)
     throw new QuorliteError('invalid-request', 'a user is an object without "tokens"');
