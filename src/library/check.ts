@@ -5,7 +5,7 @@ import type { ServerTlsSettings } from '../tls/settings.ts';
 import type { GrpcSettings } from './servers.ts';
 import type { NodeSettings } from './start-node.ts';
 
-/** What the user calls the options that an error names. */
+/** The option names to use in error messages. They differ between the CLI and the library. */
 export interface OptionNames {
   readonly httpAdvertise: string;
   readonly peerAdvertise: string;
@@ -21,8 +21,8 @@ export interface OptionNames {
 }
 
 /**
- * Refuses options that are each right and together wrong. `isTrusted`: whoever reaches the port for
- * nodes may use it, as something else protects it.
+ * Rejects invalid or unsafe combinations of options. `isTrusted` allows an unauthenticated peer
+ * port, for networks that are protected by other means.
  *
  * @throws {QuorliteError} `configuration`, with what to do
  */
@@ -31,7 +31,7 @@ export function checkSettings(settings: NodeSettings, names: OptionNames, isTrus
   needVerifyClient(tls, names.peerVerifyClient);
   if (settings.role !== 'voter' && settings.bootstrapExpect > 0) {
     throw wrong(
-      `Cannot found a cluster as ${settings.role}: let voters found it, and this node join them`,
+      `Cannot create a cluster as ${settings.role}: create it with voters, then join this node`,
     );
   }
   if (http !== null) checkServer(http, settings, names);
@@ -55,15 +55,12 @@ export function checkSettings(settings: NodeSettings, names: OptionNames, isTrus
   if (settings.heartbeatIntervalMs * 2 > settings.electionTimeoutMs) {
     throw wrong(
       `Cannot use ${names.heartbeat}: it must be at most half of ${names.electionTimeout}, ` +
-        'or followers take a leader for lost that is not',
+        'or followers will start needless elections',
     );
   }
 }
 
-/**
- * Whether only nodes that prove to be some of ours reach this one: certificates of an own authority
- * do what a secret does.
- */
+/** Whether peers must authenticate, with the cluster secret or a certificate from a given CA. */
 export function provesNodes({ clusterSecret, tls }: NodeSettings): boolean {
   return clusterSecret !== null || (tls?.verifyClient === true && tls.ca !== null);
 }
@@ -74,7 +71,7 @@ function checkServer(server: GrpcSettings, { auth }: NodeSettings, names: Option
   const knows = auth !== null || server.tls?.verifyClient === true;
   if (isLoopback(server.listen) || knows || server.allowAnonymous) return;
   throw wrong(
-    `Cannot listen for clients on ${server.listen}: whoever reaches it could read and change ` +
+    `Cannot listen for clients on ${server.listen}: any client could read and change ` +
       `everything. Give a file with users as ${names.auth}, or say with ` +
       `${names.allowAnonymous} that something else protects the node, such as a firewall`,
   );
@@ -83,7 +80,7 @@ function checkServer(server: GrpcSettings, { auth }: NodeSettings, names: Option
 function needVerifyClient(tls: ServerTlsSettings | null, name: string): void {
   if (tls === null || tls.verifyCommonName === null || tls.verifyClient) return;
   throw wrong(
-    `Cannot verify the common name ${tls.verifyCommonName}: nobody needs a certificate; ` +
+    `Cannot verify the common name ${tls.verifyCommonName}: client certificates are off; ` +
       `give ${name}, too`,
   );
 }
@@ -91,8 +88,8 @@ function needVerifyClient(tls: ServerTlsSettings | null, name: string): void {
 function needAdvertise(listen: Address, advertise: Address | null, name: string): void {
   if (!isWildcard(listen) || advertise !== null) return;
   throw wrong(
-    `Cannot tell others to connect to ${listen}: ` +
-      `give the address they reach this machine at as ${name}`,
+    `Cannot advertise the wildcard address ${listen}: ` +
+      `give a reachable address of this machine as ${name}`,
   );
 }
 

@@ -5,11 +5,11 @@ import type { Users } from '../api/users.ts';
 import type { Database } from '../db/database.ts';
 import type { Databases as NodeDatabases } from '../db/databases.ts';
 
-/** How long the cluster may take to answer for itself. */
+/** Timeout for cluster management requests. */
 export const CLUSTER_MS = 30_000;
 const REACH_MS = 2_000;
 
-/** The nodes that keep the database that `find` gives, for applications. */
+/** Returns the public `Cluster` API for the database that `find` returns. */
 export function clusterOf(find: () => Promise<Database>): Cluster {
   return {
     members: async () => (await (await find()).nodes(REACH_MS)).map(memberOf),
@@ -22,7 +22,7 @@ export function clusterOf(find: () => Promise<Database>): Cluster {
   };
 }
 
-/** The databases of a node, for applications. */
+/** Returns the public `Databases` API of a node. */
 export function databasesOf(databases: NodeDatabases): Databases {
   return {
     list: () => databases.list(CLUSTER_MS),
@@ -43,7 +43,7 @@ export function databasesOf(databases: NodeDatabases): Databases {
   };
 }
 
-/** The users that the nodes of a cluster know, for applications. */
+/** Returns the public `Users` API of a cluster. */
 export function usersOf(users: UserDirectory): Users {
   return {
     list: () => users.list(CLUSTER_MS),

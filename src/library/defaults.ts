@@ -5,7 +5,7 @@ import type { NodeOptions } from '../db/node.ts';
 const MEBIBYTE = 1024 * 1024;
 const READ_WORKERS_MAX = 4;
 
-/** What a user need not choose of a node. */
+/** The node options that have defaults. */
 type Tuning = Pick<
   NodeOptions,
   | 'role'
@@ -24,7 +24,7 @@ type Tuning = Pick<
   | 'trailingBytes'
 >;
 
-/** How a node is tuned when nothing else is asked for. */
+/** The default node options. */
 export const NODE_DEFAULTS: Tuning = {
   role: 'voter',
   zone: '',

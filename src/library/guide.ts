@@ -6,24 +6,24 @@ import type { RunningNode } from '../db/node.ts';
 import type { DiscoveredNode, Discovery } from '../discovery/discovery.ts';
 import { NO_WAY, type WayIn } from '../host/founding.ts';
 
-/** How often the service is asked. */
+/** Interval between queries to the discovery service. */
 const LOOK_MS = 1000;
 
-/** What a node is guided by. */
+/** The settings for finding peers through service discovery. */
 export interface GuideOptions {
   readonly node: RunningNode;
   readonly discovery: Discovery;
-  /** How this node is told to others. */
+  /** The identity and addresses that this node advertises. */
   readonly self: DiscoveredNode;
-  /** It may found a cluster, with as many others as are expected; 0: alone, if it may. */
+  /** Whether this node may bootstrap a cluster of `expect` nodes (alone, if `expect` is 0). */
   readonly mayFound: boolean;
   readonly expect: number;
   readonly logger: Logger;
 }
 
 /**
- * Tells a node that knows no leader where `discovery` finds others, until it knows one. Resolves
- * then, or once `signal` ends it; never rejects.
+ * Passes the addresses found by `discovery` to the node until it knows a leader or `signal` aborts.
+ * Never rejects.
  */
 export async function guide(options: GuideOptions, signal: AbortSignal): Promise<void> {
   const { node, logger } = options;
@@ -31,7 +31,7 @@ export async function guide(options: GuideOptions, signal: AbortSignal): Promise
   while (!signal.aborted && node.database.leader() === null) {
     try {
       const way = await wayFrom(options, signal);
-      // A list that changes has to be the same twice before a cluster is founded by it.
+      // Bootstrap only after two consecutive queries have returned the same list.
       const isSteady = way.founders === last;
       last = way.founders;
       node.turnTo(isSteady ? way : { ...way, founders: '' });

@@ -6,17 +6,17 @@ import { MAIN } from '../catalog/names.ts';
 import { encodeError } from '../db/forward.ts';
 import type { JoinGuard } from '../host/participation.ts';
 
-/** A node that never votes needs less. */
+/** Any of these permissions allows a non-voting replica to join. */
 const FOR_REPLICAS: readonly Permission[] = ['join', 'join-read-replica', 'join-read-only'];
 
-/** Lets nodes join in the name of a user who may do that; everybody while there are no users. */
+/** Returns a check that a joining node's user has a join permission. Without users, all pass. */
 export function guardOf(users: Users): JoinGuard {
   return ({ member, joinAs }, done) => {
     const permissions: readonly Permission[] = member.role === 'replica' ? FOR_REPLICAS : ['join'];
     accessOf(users, joinAs).then(
       (access) => {
         if (access.isPending === true) {
-          done('not-ready: This node does not know yet who may join');
+          done('not-ready: This node has not loaded the users yet');
           return;
         }
         const mayJoin = permissions.some((permission) => access.permits(permission, MAIN));

@@ -12,7 +12,7 @@ import { NodePort } from './node-port.ts';
 
 /** Answers each statement with one changed row, and keeps a transaction open where it may. */
 class FakeDatabase {
-  /** What was asked, in short. */
+  /** A short description of each request received. */
   readonly asked: string[] = [];
   #count = 0;
 
@@ -56,7 +56,7 @@ function open(): { readonly db: Quorlite; readonly asked: string[] } {
   return { db: new Quorlite(port, DEFAULTS), asked: database.asked };
 }
 
-test('a transaction names itself as the last answer did, and its reads are executed', async () => {
+test('a transaction uses the name from the last reply, and its reads go through execute()', async () => {
   const { db, asked } = open();
   await db.transaction(async (tx) => {
     await tx.execute`INSERT INTO t VALUES (1)`;
@@ -80,7 +80,7 @@ test('a transaction that fails is abandoned', async () => {
   assert.deepEqual(asked.slice(1), ['abandon t1']);
 });
 
-test('a transaction that only reads holds up nobody', async () => {
+test('a read-only transaction does not block other requests', async () => {
   const { db, asked } = open();
   await db.transaction(
     async (tx) => {

@@ -18,12 +18,12 @@ import { CLUSTER_MS, clusterOf, databasesOf, usersOf } from './cluster.ts';
 
 const FORMAT = formatToNumber({ ...PLAIN_FORMAT, protocol: 'typed' });
 
-/** Which database of a node, and how it is used. */
+/** The database name and settings of a `NodePort`. */
 export interface NodePortOptions {
   readonly name: string;
-  /** Let the leader do what this node cannot. */
+  /** Whether to forward requests to the leader when necessary. */
   readonly forward: boolean;
-  /** Who may use the cluster. */
+  /** The cluster's users. */
   readonly users: UserDirectory;
   /** Stops the node. */
   readonly stop: () => Promise<void>;
@@ -63,7 +63,7 @@ export class NodePort implements Port {
       forward,
       acknowledge,
     };
-    // Nothing of a transaction has happened before its last request.
+    // Only the request that commits needs an idempotency key.
     const reply = mayStayOpen
       ? await database.execute(request)
       : await this.#names.send((key) => database.execute({ ...request, key }));
@@ -118,7 +118,7 @@ export class NodePort implements Port {
         database.abandon(transaction);
       },
       () => {
-        // It went with its database.
+        // The database is gone, and the transaction with it.
       },
     );
   }
@@ -127,7 +127,7 @@ export class NodePort implements Port {
     return this.#options.stop();
   }
 
-  /** Each time anew: another database may have taken the name. */
+  /** Looks the database up on every call, because the name may now refer to a different one. */
   #find(): Promise<Database> {
     return this.#databases.find(this.#options.name);
   }

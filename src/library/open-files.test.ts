@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { connectionsWithin } from './open-files.ts';
 
-test('connectionsWithin() leaves room for files and for other nodes', () => {
+test('connectionsWithin() reserves descriptors for files and peers', () => {
   const limits = (soft: string): string =>
     'Limit                     Soft Limit           Hard Limit           Units     \n' +
     'Max processes             63432                63432                processes \n' +

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 
-/** For the files of the database, connections between nodes, and what Node has open itself. */
+/** File descriptors reserved for database files, peer connections and Node.js itself. */
 const OTHERS = 256;
 
 /**
- * How many connections of clients this process can have open beside everything else: without a file
- * descriptor left the journal could not go on, and the node would stop.
+ * Returns how many client connections fit in the file descriptor limit. Running out of descriptors
+ * would make the journal fail and stop the node.
  */
 export function connectionsPossible(): number {
   try {
@@ -16,7 +16,7 @@ export function connectionsPossible(): number {
   }
 }
 
-/** The same for the text of `/proc/self/limits`. */
+/** Computes the client connection limit from the content of `/proc/self/limits`. */
 export function connectionsWithin(limits: string): number {
   const soft = /^Max open files +(\d+)/m.exec(limits)?.[1];
   if (soft === undefined) return Number.POSITIVE_INFINITY;

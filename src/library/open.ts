@@ -26,20 +26,20 @@ import { NodePort } from './node-port.ts';
 import type { GrpcSettings, HttpSettings } from './servers.ts';
 import { type NodeSettings, type StartedNode, startNode } from './start-node.ts';
 
-/** What only some nodes need to say. Addresses are `host:port`; times are milliseconds. */
+/** Options of `open`. Addresses are `host:port`; times are in milliseconds. */
 export interface OpenOptions extends Partial<Defaults> {
-  /** Where this node keeps everything; made when it is not there. Only one process can have it. */
+  /** The data directory, created if missing. Only one process can use it at a time. */
   readonly directory: string;
 
-  /** Where other nodes connect. Missing: nowhere, the database is on this node alone. */
+  /** The address to listen on for other nodes. Omit it for a single-node database. */
   readonly listen?: Address;
-  /** What other nodes are told, when it is not `listen`. */
+  /** The address at which other nodes reach this one. Default: `listen`. */
   readonly advertise?: Address;
-  /** The nodes that found the cluster together, the same list on each; this one may be in it. */
+  /** The cluster's initial members. Use the same list on each; it may include this node. */
   readonly peers?: readonly Address[];
-  /** Instead of `peers`, for a later node: some nodes of the cluster that it joins. */
+  /** Addresses of members of an existing cluster to join. An alternative to `peers`. */
   readonly join?: readonly Address[];
-  /** Instead of both: a service that knows where the nodes are. See docs/discovery.md. */
+  /** Finds nodes through a service, instead of `peers` or `join`. See docs/discovery.md. */
   readonly discovery?: {
     readonly mode: DiscoveryMode;
     /** The name of the cluster in the service. */
@@ -52,9 +52,9 @@ export interface OpenOptions extends Partial<Defaults> {
    * has no data. Default voter.
    */
   readonly role?: Role;
-  /** What fails together with this node, such as a rack: a standby elsewhere comes first. */
+  /** The node's failure domain, such as a rack. Standbys are promoted to spread votes by zone. */
   readonly zone?: string;
-  /** The same on all nodes; needed when they are on different machines. */
+  /** The secret shared by all nodes. Required when they are on different machines. */
   readonly secret?: string;
   /**
    * Certificates for connections between nodes; all nodes have them, or none. Missing: connections
@@ -66,22 +66,22 @@ export interface OpenOptions extends Partial<Defaults> {
    * function that makes your own. See docs/transports.md.
    */
   readonly transport?: TransportName | TransportFactory;
-  /** The permanent name of this node. Default: the address that others are told. */
+  /** The permanent name of this node. Default: its advertised address. */
   readonly id?: string;
 
   /**
-   * Serves the database to other programs over HTTP. Missing: this process alone uses it. For other
-   * machines it needs `auth`, or `allowAnonymous` when something else protects it.
+   * Serves the database over HTTP. Off by default. A non-loopback address requires `auth`, or
+   * `allowAnonymous` if the node is protected by other means.
    */
   readonly http?: {
     readonly listen: Address;
-    /** The certificate that makes it HTTPS. */
+    /** The certificate settings that enable HTTPS. */
     readonly tls?: TlsOptions<ServerTlsSettings>;
   } & Partial<Omit<HttpSettings, 'tls'>>;
 
   /**
-   * Serves the database over gRPC, with or without `http`. Except for the addresses, what is
-   * missing is the same as in `http`. See docs/grpc.md.
+   * Serves the database over gRPC, with or without `http`. Settings other than the addresses
+   * default to those of `http`. See docs/grpc.md.
    */
   readonly grpc?: {
     readonly listen: Address;
@@ -101,26 +101,26 @@ export interface OpenOptions extends Partial<Defaults> {
   /** Configuration file of the backup that a new cluster begins with. */
   readonly autoRestore?: string;
 
-  /** Whether the leader does what this node cannot; false: that is an error. Default true. */
+  /** Whether requests that need the leader are forwarded to it or fail. Default true. */
   readonly forward?: boolean;
-  /** Ends the wait for other nodes. Default: it takes as long as it takes. */
+  /** Aborts the wait for other nodes. By default, `open` waits indefinitely. */
   readonly signal?: AbortSignal;
-  /** For lines about what the node does. Default: none. */
+  /** Receives the node's log messages. Default: no logging. */
   readonly logger?: Logger;
 
-  /** How long a leader may be silent. Default 1,000. */
+  /** Time without a heartbeat before an election starts. Default 1,000. */
   readonly electionTimeoutMs?: number;
-  /** How often a leader that has nothing to say is heard nevertheless. Default 100. */
+  /** Interval between the leader's heartbeats. Default 100. */
   readonly heartbeatIntervalMs?: number;
-  /** Threads for reads that take long. Default: one less than processors, from 2 to 4. */
+  /** Threads for long reads. Default: the number of CPUs minus one, between 2 and 4. */
   readonly readWorkers?: number;
-  /** Limit of one request that writes. Default 30,000. */
+  /** Time limit of one write request. Default 30,000. */
   readonly writeTimeoutMs?: number;
-  /** How long a transaction may wait for its next call, and take in all. Default 5 s and 60 s. */
+  /** A transaction's maximum idle time and total duration. Default 5 s and 60 s. */
   readonly transactionLimits?: { readonly idleMs: number; readonly totalMs: number };
 }
 
-/** How long one attempt to hear from a leader may take. */
+/** Timeout of one attempt to catch up with the leader. */
 const LOOK_MS = 10_000;
 
 const NAMES: OptionNames = {
@@ -154,7 +154,7 @@ const NAMES: OptionNames = {
  * const cities = await db.query<{ id: number; name: string }>`SELECT * FROM city`;
  */
 export async function open(given: OpenOptions): Promise<Quorlite> {
-  // What is undefined, as a missing variable of the environment, has its default.
+  // Drop undefined options (such as unset environment variables), so that defaults apply.
   const defined = Object.entries(given).filter(([, value]) => value !== undefined);
   const options = Object.fromEntries(defined) as unknown as OpenOptions;
   const settings = settingsOf(options);
@@ -177,7 +177,7 @@ export async function open(given: OpenOptions): Promise<Quorlite> {
   return new Quorlite(traced(port, MAIN), { timeoutMs, integers, level });
 }
 
-/** Resolves when `node` has a leader, and everything that was committed by now. */
+/** Resolves when `node` has a leader and has caught up with it. */
 async function ready(node: StartedNode): Promise<void> {
   const stopped = node.stopped.then((reason) => {
     throw reason ?? new QuorliteError('stopping', 'Cannot open the database: the node has stopped');
@@ -197,7 +197,7 @@ function settingsOf(options: OpenOptions): NodeSettings {
   const { directory, listen = null, peers = [], join = [], http, grpc } = options;
   const self = options.advertise ?? listen;
   if (self === null && peers.length + join.length > 0) {
-    const text = 'Cannot be one of several nodes: they have to reach this one; give it listen';
+    const text = 'Cannot join a cluster without an address for other nodes: set the listen option';
     throw new QuorliteError('configuration', text);
   }
   return {

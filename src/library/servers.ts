@@ -17,18 +17,18 @@ import { connectionsPossible } from './open-files.ts';
 /** A server for clients over HTTP. */
 export interface HttpSettings {
   readonly listen: Address;
-  /** What clients and other nodes are told; null: the same, as bound. */
+  /** The address advertised to clients and other nodes; null for the bound address. */
   readonly advertise: Address | null;
-  /** Further names that clients know this node by. */
+  /** Additional host names that clients may use for this node. */
   readonly allowHosts: readonly string[];
-  /** The web page that may use this node; `*`: all may; null: none. */
+  /** The allowed CORS origin; `*` allows all origins, null allows none. */
   readonly allowOrigin: string | null;
-  /** The largest request. */
+  /** Maximum size of a request body. */
   readonly bodyBytesMax: number;
-  /** Other machines reach it, and whoever asks may do everything: something else protects it. */
+  /** Allows listening on a non-loopback address without authentication. */
   readonly allowAnonymous: boolean;
   readonly writeQueue: WriteQueueOptions;
-  /** Null: connections are not encrypted. */
+  /** TLS settings; null for no encryption. */
   readonly tls: ServerTlsSettings | null;
 }
 
@@ -39,7 +39,7 @@ export type GrpcSettings = Omit<HttpSettings, 'allowOrigin' | 'writeQueue'>;
 export interface Servers {
   /** Null without HTTP. */
   readonly httpUrl: string | null;
-  /** What others are told; each is empty without its server. */
+  /** The advertised HTTP and gRPC addresses. Each is empty if its server is off. */
   readonly clientAddress: Address;
   readonly grpcAddress: Address;
   /** Refuses new requests, and waits at most `graceMs` for the others. */

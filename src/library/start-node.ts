@@ -23,7 +23,7 @@ import { guide } from './guide.ts';
 import { guardOf } from './join-guard.ts';
 import { type GrpcSettings, type HttpSettings, type Servers, startServers } from './servers.ts';
 
-/** A node, and the server in front of it; null: only this process uses it. */
+/** The settings of a node and its servers. If `http` is null, no HTTP server is started. */
 export interface NodeSettings extends Omit<
   NodeOptions,
   | 'clientAddress'
@@ -36,40 +36,40 @@ export interface NodeSettings extends Omit<
   | 'showChanges'
 > {
   readonly http: HttpSettings | null;
-  /** Missing: gRPC is off, and its packages are not loaded. */
+  /** If omitted, gRPC is off and its packages are not loaded. */
   readonly grpc?: GrpcSettings | undefined;
-  /** File with users that only this node has, in rqlite's format; null: there is none. */
+  /** Path of this node's local users file, in rqlite's format, or null. */
   readonly auth: string | null;
-  /** Between nodes; null: connections are not encrypted. */
+  /** TLS for connections between nodes; null for no encryption. */
   readonly tls: PeerTlsSettings | null;
-  /** Stopping takes the node out of its cluster; the next start is that of a new one. */
+  /** Whether stopping removes the node from its cluster, so that it restarts as a new node. */
   readonly leavesOnStop: boolean;
-  /** Configuration files of automatic backups and of a restore; null: there are none. */
+  /** Configuration files for automatic backup and restore; null disables the feature. */
   readonly autoBackup: string | null;
   readonly autoRestore: string | null;
-  /** Who gets the changes of main, as rqlite's `-cdc-config` says it; null: see the settings. */
+  /** Change data capture for `main`, as in rqlite's `-cdc-config`; null uses its settings. */
   readonly cdcConfig: string | null;
-  /** Where to look for the other nodes; null: they are those of `join`. */
+  /** Service discovery settings; null to use the `join` addresses. */
   readonly discovery: DiscoveryOptions | null;
-  /** Replicates an application's file through this node; missing: there is none. */
+  /** An optional sidecar that replicates an application's SQLite file through this node. */
   readonly sidecar?: Sidecar;
 }
 
-/** Requests under way may finish within this. */
+/** Time allowed for running requests to finish at shutdown. */
 const GRACE_MS = 10_000;
 const HAND_OVER_MS = 2000;
 
-/** A node that runs, with its server. */
+/** A running node with its servers. */
 export interface StartedNode extends RunningNode {
-  /** The URL where clients connect; null: nowhere. */
+  /** The URL for clients, or null without an HTTP server. */
   readonly httpUrl: string | null;
   /** The users of the cluster. */
   readonly users: UserDirectory;
 }
 
 /**
- * Starts a node and its server. The server listens first: until the node is part of a cluster it
- * says so.
+ * Starts a node and its servers. The servers listen first, and answer `not-ready` until the node
+ * has joined a cluster.
  *
  * @throws {QuorliteError} as `openNode`, and `configuration` when a certificate cannot be used
  */
@@ -99,7 +99,7 @@ export async function startNode(settings: NodeSettings): Promise<StartedNode> {
   };
   const peerTls = settings.tls === null ? null : new PeerTls(settings.tls, logger);
   let node: RunningNode;
-  // A request learns of a leader only after the node is open.
+  // The callback is only called once a leader is known, so `node` is assigned by then.
   const server = await startServers(settings, parts, (id) => node.grpcAddressOf(id));
   const { httpUrl, clientAddress, grpcAddress } = server;
   try {
@@ -124,7 +124,7 @@ export async function startNode(settings: NodeSettings): Promise<StartedNode> {
   return { ...node, httpUrl, users: databases.users, ...runServices(node, services, settings) };
 }
 
-/** What runs beside a node. */
+/** The services that run alongside a node. */
 interface Services {
   readonly server: Servers;
   readonly archive: Archive;
@@ -142,7 +142,7 @@ function runServices(
   let failure: Error | null = null;
   const stopped = node.stopped.then(async (reason) => {
     await server.stop(0);
-    // A crash has cut its leaving off, or it was away for too long.
+    // The node was removed, after crashing while leaving or being unreachable for too long.
     const isRemoved = reason instanceof QuorliteError && reason.code === 'not-member';
     if (isRemoved && settings.leavesOnStop) await leaveCluster(node, logger);
     return reason ?? failure;
@@ -185,8 +185,8 @@ export function discoveryOf({
 }
 
 /**
- * Finds other nodes by `discovery`, and tells it about this one while that leads. Resolves after
- * the end of the node; never rejects.
+ * Finds peers through `discovery`, and registers this node there while it is the leader. Resolves
+ * after the node stops; never rejects.
  */
 async function useDiscovery(
   node: RunningNode,
@@ -209,12 +209,12 @@ async function useDiscovery(
   await keepReporting({ discovery, leader, logger }, ending.signal);
 }
 
-/** A user of this node's own file has the password there. */
+/** Expands a bare user name to `user:password`, using this node's users file. */
 function credentialsOf(joinAs: string | null, users: Users): string | null {
   if (joinAs === null || joinAs.includes(':')) return joinAs;
   const password = users.find(joinAs)?.password ?? null;
   if (password !== null && !isHashed(password)) return `${joinAs}:${password}`;
-  const reason = password === null ? 'it has no password' : 'only a hash of the password';
+  const reason = password === null ? 'no password for this user' : 'only a hash of the password';
   throw new QuorliteError(
     'configuration',
     `Cannot join as ${joinAs}: the file with users has ${reason}. Give name:password`,
@@ -222,8 +222,8 @@ function credentialsOf(joinAs: string | null, users: Users): string | null {
 }
 
 /**
- * Leaves so that clients notice little: `/readyz` says no and no connection is accepted any more,
- * another node takes over, what is under way is finished, and only then the node closes.
+ * Shuts down gracefully: fails `/readyz`, stops accepting connections, transfers leadership,
+ * finishes running requests, and then closes the node.
  */
 async function leave(
   node: RunningNode,
@@ -235,7 +235,7 @@ async function leave(
     const { role } = node.database.status();
     if (role === 'leader') await node.database.transferLeadership(null, HAND_OVER_MS);
   } catch (error) {
-    // Alone, or nobody is up to date: the others elect one when this node is gone.
+    // No follower could take over. Any remaining nodes will elect a leader themselves.
     logger.info?.('Leaving without handing leadership over', { reason: messageOf(error) });
   }
   await drained;
