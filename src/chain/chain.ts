@@ -34,7 +34,7 @@ export class Chain {
     this.#state = new ChainState(settings, restored, { random, now });
   }
 
-  /** Takes the layout that this node's catalog has. `cluster` gives the addresses of its nodes. */
+  /** Applies a layout from the local catalog. `cluster` provides the nodes' addresses. */
   setLayout(layout: Layout, cluster: readonly Member[], now: number): void {
     const state = this.#state;
     const known = state.layout?.revision ?? 0;
@@ -49,7 +49,7 @@ export class Chain {
     for (const message of state.early.splice(0)) step(state, message);
   }
 
-  /** Renews the lease: `setLayout` has had every layout that was stored before `sinceMs`. */
+  /** Renews the lease. All layouts stored before `sinceMs` must have been passed to `setLayout`. */
   confirmLayout(sinceMs: number): void {
     this.#state.confirmedMs = Math.max(this.#state.confirmedMs, sinceMs);
   }
@@ -58,7 +58,7 @@ export class Chain {
     return this.#state.layout;
   }
 
-  /** Whether the chain has members, and this node is none of them. */
+  /** Whether the chain has a layout that does not include this node as a member. */
   get isOutside(): boolean {
     const { layout, settings } = this.#state;
     return layout !== null && !includes(layout.order, settings);
@@ -69,7 +69,7 @@ export class Chain {
     return isReadable(this.#state, now);
   }
 
-  /** For the coordinator. */
+  /** Returns this node's status report for the coordinator. */
   report(): ChainReport {
     return reportOf(this.#state);
   }
@@ -203,7 +203,7 @@ export class Chain {
     return this.#state.writes.isSettled;
   }
 
-  /** The members are its voters, from head to tail; the joining nodes are its learners. */
+  /** The chain as a Raft configuration: members are voters, joining nodes are learners. */
   get config(): Config {
     return this.#state.config;
   }

@@ -11,8 +11,8 @@ import type { ChainState, Place } from './state.ts';
 const NOTHING = noEffects<ChainMessage>();
 
 /**
- * What the inputs since the last call amount to; null when that is nothing. No message waits for
- * the disk: a message reports only what is durable already.
+ * Returns the I/O resulting from the inputs since the last call, or null if there is none. No
+ * message waits for the disk, because messages never promise more than is already durable.
  */
 export function takeEffects(state: ChainState): Effects<ChainMessage> | null {
   if (state.place !== null) drive(state, state.place);
@@ -26,7 +26,7 @@ export function takeEffects(state: ChainState): Effects<ChainMessage> | null {
   return { ...(outbox ?? NOTHING), write, apply, leadership, config: null, recovering };
 }
 
-/** When the core has something to do without any input. */
+/** Returns the time of the core's next timer event. */
 export function deadline({ current, isTail }: ChainState): number {
   if (current === null) return Number.POSITIVE_INFINITY;
   let at = isTail && current.unfenced.size > 0 ? current.fencedAtMs : Number.POSITIVE_INFINITY;
@@ -41,7 +41,7 @@ function drive(state: ChainState, place: Place): void {
     const durable = Math.min(place.durableBefore, stored);
     if (state.isTail) commit(state, place, durable);
     for (const link of place.links.values()) link.drive(state, durable);
-    // Only a confirmed layout proves that no chain counts on the lost entries any more.
+    // End recovery only with a confirmed layout: it proves that the lost entries are not needed.
     if (state.isOfEpoch(stored) && Number.isFinite(state.confirmedMs)) state.recovering = false;
   }
   acknowledge(state, place);

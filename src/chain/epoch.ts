@@ -9,10 +9,10 @@ import { idsOf, includes, type Layout } from './layout.ts';
 import { Link } from './link.ts';
 import type { ChainState, Place } from './state.ts';
 
-/** The tail waits this many leases for a removed node: its clock may run 10 % faster. */
+/** Lease periods that the tail waits for a removed node, allowing for 10% clock drift. */
 const FENCE_LEASES = 1.1;
 
-/** Takes a layout from the catalog. */
+/** Applies a layout from the catalog. */
 export function adoptLayout(state: ChainState, layout: Layout): void {
   state.layout = layout;
   // After a start, the local copy of the catalog can be older than the log.

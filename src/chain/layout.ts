@@ -15,9 +15,9 @@ export interface Layout {
   readonly order: readonly ChainNode[];
   /** Nodes that copy the log from the tail. No commit waits for them. */
   readonly joining: readonly ChainNode[];
-  /** Nodes that are known to have every committed entry. The head is one of them. */
+  /** Nodes known to have every committed entry. The head is always one of them. */
   readonly complete: readonly ChainNode[];
-  /** Former members that may still hold a lease. The tail commits nothing until they cannot. */
+  /** Former members that may still hold a lease. Commits wait until those leases have ended. */
   readonly removed: readonly ChainNode[];
   /** With fewer members than this, the chain commits nothing. */
   readonly minimum: number;

@@ -4,8 +4,8 @@ import type { Acknowledge } from './message.ts';
 import type { ChainState } from './state.ts';
 
 /**
- * `probe`: it is not known where the logs meet; the link sends empty messages until one is
- * answered. `replicate`: it sends entries within the window. `snapshot`: a copy is on its way.
+ * `probe`: sends empty messages to find where the logs match. `replicate`: sends entries within the
+ * flow-control window. `snapshot`: waits for a snapshot transfer.
  */
 type Stage = 'probe' | 'replicate' | 'snapshot';
 
@@ -16,7 +16,7 @@ const REPLIES_PER_WINDOW = 8;
 export class Link {
   readonly to: NodeId;
   stage: Stage = 'probe';
-  /** What the other node said last. */
+  /** The received and commit indexes that the other node last acknowledged. */
   received: Index = 0;
   #commit: Index = 0;
   /** The last entry that was sent; null before the first message. */
@@ -24,7 +24,7 @@ export class Link {
   /** The durable index (to a member) or commit index (to a joining node) that was sent last. */
   #told: Index = 0;
   #bytesSinceRequest = 0;
-  /** When to ask the other node for a reply; null while it owes none. */
+  /** When to request a reply again; null if no reply is outstanding. */
   retryAtMs: number | null = null;
   /** Retries since its last reply. A count, unlike a time, does not grow while this node stalls. */
   unanswered = 0;
@@ -33,7 +33,7 @@ export class Link {
     this.to = to;
   }
 
-  /** The connection is new: messages may be lost, and the other process may be a new one. */
+  /** Restarts probing after a connection change: messages may be lost or the peer restarted. */
   reset(): void {
     if (this.stage === 'snapshot') return;
     this.#probe(null);
@@ -57,14 +57,14 @@ export class Link {
     this.stage = 'replicate';
   }
 
-  /** The copy arrived, or will not. After a failure the link waits until `retryAtMs`. */
+  /** Called when a snapshot transfer ends. After a failure the link waits until `retryAtMs`. */
   onSnapshotEnd(retryAtMs: number | null): void {
     if (this.stage !== 'snapshot') return;
     this.#probe(null);
     this.retryAtMs = retryAtMs;
   }
 
-  /** Sends what the other node may get now. `durable` is on the disks from the head to here. */
+  /** Sends pending messages. `durable` is the index stored by all nodes from the head to here. */
   drive(state: ChainState, durable: Index): void {
     const { log, settings, now } = state;
     const isRetry = this.retryAtMs !== null && this.retryAtMs <= now;
@@ -106,7 +106,7 @@ export class Link {
   ): void {
     if (this.stage === 'snapshot') return;
     const { log, settings, commit } = state;
-    // A probe of a node that does not answer must not end in a copy when the log is compacted.
+    // Do not remember a guessed index: once compacted, it would trigger a needless snapshot.
     const isGuess = this.sent === null;
     const index = this.sent ?? commit;
     const term = log.term(index);

@@ -11,7 +11,7 @@ interface Envelope {
 /** The messages between the nodes of a chain. They may be lost, repeated and reordered. */
 export type ChainMessage = Forward | Acknowledge | VersionQuery | VersionReply | Fenced;
 
-/** To the successor, or from the tail to a joining node. It may have no entries. */
+/** Carries zero or more entries to the successor, or from the tail to a joining node. */
 export interface Forward extends Envelope {
   readonly kind: 'forward';
   readonly previous: Position;
@@ -23,7 +23,7 @@ export interface Forward extends Envelope {
   readonly wantsReply: boolean;
 }
 
-/** To the predecessor. */
+/** Reports a node's progress to its predecessor. */
 export interface Acknowledge extends Envelope {
   readonly kind: 'acknowledge';
   /** The sender's log equals the head's up to here. The entries need not be durable. */

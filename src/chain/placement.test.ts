@@ -24,7 +24,7 @@ const zonesOf = (policy: Partial<ChainPolicy>): string =>
     .map(({ zone }) => zone)
     .join('');
 
-test('place() knows the three layouts of the paper', () => {
+test('place() supports the three layouts of the CRAQ paper', () => {
   assert.match(zonesOf({ zoneCount: 2, length: 2 }), /^(.)\1(?!\1)(.)\2$/);
   assert.equal(zonesOf({ zones: ['c', 'a'], length: 2 }), 'ccaa');
   assert.equal(zonesOf({ zones: ['b:1', 'c:0', 'a:2'] }), 'bcccaa');

@@ -3,15 +3,15 @@ import { rank } from '../base/rendezvous.ts';
 import type { Member } from '../raft/config.ts';
 import { type ChainNode, includes } from './layout.ts';
 
-/** What placement chooses from. */
+/** The inputs for choosing a chain's nodes. */
 export interface Candidates {
-  /** Spreads the chains over the nodes. */
+  /** The hash key that spreads different chains over different nodes. */
   readonly key: string;
   /** The nodes of the cluster that can hold data, whether they run or not. */
   readonly nodes: readonly Member[];
-  /** Other nodes are chosen only when there are not enough of these. */
+  /** The healthy nodes. Others are chosen only if there are too few of these. */
   readonly healthy: readonly ChainNode[];
-  /** These keep their places and their order, as far as the policy allows. */
+  /** The current members, which keep their positions as far as the policy allows. */
   readonly members: readonly ChainNode[];
 }
 

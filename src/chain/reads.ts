@@ -1,6 +1,7 @@
-// Why a member may answer from its own log. It holds a lease, so no epoch without it has committed
-// anything. An epoch with it commits only what it has stored. So its log has every committed entry.
-// If it knows all of them to be committed, the read is clean. If not, the tail says which are.
+// A member may serve reads from its own log. While it holds a lease, no epoch that excludes it can
+// commit, and an epoch that includes it commits only entries it has stored. So its log has every
+// committed entry. If it knows that all its entries are committed, the read is clean. Otherwise the
+// read is dirty, and the member asks the tail for the commit index.
 
 import type { VersionReply } from './message.ts';
 import type { ChainState, PendingRead } from './state.ts';
@@ -53,7 +54,7 @@ function confirm(state: ChainState, isAnswered: (read: PendingRead) => boolean):
   });
 }
 
-/** The first entry of an epoch changes nothing, so reads go on while the tail waits for a lease. */
+/** Whether the log has uncommitted writes. The no-op that starts an epoch does not count. */
 function hasDirtyVersion({ log, commit, hasBegun }: ChainState): boolean {
   if (hasBegun) return log.last > commit;
   return log.entries(commit, log.last).some(({ kind }) => kind === 'normal');

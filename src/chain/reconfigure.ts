@@ -9,25 +9,25 @@ import { type ChainNode, includes, isShort, type Layout } from './layout.ts';
 import { holdsData, place } from './placement.ts';
 import type { ChainReport } from './report.ts';
 
-/** A database that starts from a copy has the term 1. */
+/** Epochs start at 2, because a database created from a copy already uses term 1. */
 const FIRST_EPOCH = 2;
 
-/** Unless the policy says otherwise, no acknowledged write is on one disk only. */
+/** The default minimum chain length, which puts every acknowledged write on two disks. */
 const MINIMUM = 2;
 
 /** What the coordinator knows when it decides about one chain. */
 export interface Situation {
-  /** Spreads the chains over the nodes. */
+  /** The hash key that spreads different chains over different nodes. */
   readonly key: string;
   readonly policy: ChainPolicy;
   readonly cluster: readonly Member[];
-  /** From the nodes that can be reached. */
+  /** The status reports of the reachable nodes. */
   readonly reports: ReadonlyMap<Incarnation, ChainReport>;
   /** Nodes whose predecessor could not reach them a short time ago. */
   readonly suspects: readonly ChainNode[];
-  /** The node that is making the database from a copy, and stays a member meanwhile; or null. */
+  /** The node creating the database from a copy, or null. It stays a member until it is done. */
   readonly maker: Incarnation | null;
-  /** For a new chain. */
+  /** The lease duration for a new chain. */
   readonly leaseMs: number;
 }
 
@@ -65,7 +65,7 @@ export function nextLayout(stored: Layout | null, situation: Situation): Layout 
   return isEqual(next, stored) ? null : { ...next, revision: before.revision + 1 };
 }
 
-/** What precedes the first layout. Every node has all of an empty database. */
+/** The placeholder before the first layout. For an empty database, every node is complete. */
 function emptyLayout(situation: Situation): Layout {
   const { maker, leaseMs } = situation;
   const nodes = situation.cluster.filter(holdsData).map(nodeOf);
@@ -74,7 +74,7 @@ function emptyLayout(situation: Situation): Layout {
   return { revision: 0, epoch: FIRST_EPOCH - 1, ...lists, minimum: 0, leaseMs };
 }
 
-/** Adds to a layout what the reports prove, or what the operator has decided. */
+/** Updates `complete` and `removed` from the reports, or from an operator's forced restart. */
 function withProgress(layout: Layout, situation: Situation): Layout {
   const { reports, policy } = situation;
   const hasBegun = [...reports.values()].some((one) => one.epoch === layout.epoch && one.hasBegun);

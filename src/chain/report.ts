@@ -9,17 +9,17 @@ export interface ChainReport {
   /** The last entry of its log. */
   readonly lastIndex: Index;
   readonly lastEpoch: Term;
-  /** It may have lost entries, and cannot be a member until it has joined again. */
+  /** The node may have lost entries and must rejoin before it can be a member. */
   readonly isRecovering: boolean;
-  /** It should leave if the chain can do without it: its disk is full or slow, or it stops. */
+  /** The node should be removed if possible: its disk is full or slow, or it is stopping. */
   readonly isWeak: boolean;
-  /** It has restarted in this epoch, and can be a member only in a later one. */
+  /** The node restarted in this epoch and can be a member only in a later one. */
   readonly needsEpoch: boolean;
   /** An entry of the epoch is committed. */
   readonly hasBegun: boolean;
-  /** It has everything that its predecessor knew to be committed. */
+  /** The node has all entries that its predecessor reported as committed. */
   readonly isCaughtUp: boolean;
-  /** It is a member, and its successor does not answer. */
+  /** The node is a member and its successor does not respond. */
   readonly isBlocked: boolean;
 }
 
@@ -45,7 +45,7 @@ export function isBlocked({ place, isTail, settings }: ChainState): boolean {
   return link !== undefined && link.unanswered * settings.retryMs >= settings.patienceMs;
 }
 
-/** What a node knows, in the terms that both protocols share. */
+/** Returns the chain's status in the format shared with Raft. */
 export function statusOf(state: ChainState): RaftStatus {
   const { settings, log, commit, applied, config, recovering } = state;
   return {

@@ -4,13 +4,13 @@ import type { Index } from '../raft/entry.ts';
 import { enterEpoch } from './epoch.ts';
 import type { ChainState } from './state.ts';
 
-/** Where a copy of the state at `index` stands. The members are in the catalog, not in the log. */
+/** Returns snapshot metadata for `index`. It has no members, since those are in the catalog. */
 export function markAt({ log }: ChainState, index: Index): SnapshotMark | null {
   const term = log.term(index);
   return term === null ? null : { index, term, config: EMPTY_CONFIG };
 }
 
-/** A copy of a committed state arrived. Returns whether it must replace the machine's state. */
+/** Handles a received snapshot. Returns whether the state machine must load it. */
 export function receiveSnapshot(state: ChainState, mark: SnapshotMark): boolean {
   const { index, term } = mark;
   // The stored epoch must not be behind the log.
@@ -29,7 +29,7 @@ export function receiveSnapshot(state: ChainState, mark: SnapshotMark): boolean 
   return isNew;
 }
 
-/** The machine's state up to `index` is durable: the log need not hold that any more. */
+/** Removes the log entries up to `index`, which must be durable in the state machine. */
 export function compact(state: ChainState, index: Index): void {
   const mark = markAt(state, index);
   if (mark === null || index <= state.log.start.index || index > state.commit) return;

@@ -12,35 +12,35 @@ import type { ChainNode, Layout } from './layout.ts';
 import type { Link } from './link.ts';
 import type { ChainMessage } from './message.ts';
 
-/** What a chain core is told when it is made. */
+/** The settings of a chain core. */
 export interface ChainSettings extends ChainNode {
   readonly group: GroupId;
   /** A successor that owes a reply is asked again after this time. */
   readonly retryMs: number;
   /** A successor that does not respond for this long is reported to the coordinator. */
   readonly patienceMs: number;
-  /** Entries in one message, unless a single entry is larger. */
+  /** Maximum bytes of entries per message, unless a single entry is larger. */
   readonly appendBytesMax: number;
-  /** Bytes that a successor has not confirmed yet. */
+  /** Maximum unacknowledged bytes sent to a successor. */
   readonly windowBytes: number;
-  /** The head refuses proposals while more than this is not committed. */
+  /** The head rejects proposals while more than this many bytes are uncommitted. */
   readonly uncommittedBytesMax: number;
 }
 
-/** The part of a node in one epoch. Nothing in it is valid in another epoch. */
+/** A node's position and replication state in one epoch. It is discarded when the epoch ends. */
 export interface Place {
-  /** False: the node is joining. */
+  /** False while the node is still joining. */
   readonly isMember: boolean;
   /** Where entries come from; null on the head. */
   readonly predecessor: NodeId | null;
   readonly tail: NodeId;
-  /** To the successor, or from the tail to the joining nodes. */
+  /** The link to the successor or, on the tail, the links to the joining nodes. */
   readonly links: Map<NodeId, Link>;
   /** The log equals the head's up to here. */
   verified: Index;
   /** Entries up to here are on the disks of all members before this node. */
   durableBefore: Index;
-  /** The predecessor's commit index, as it was last told; infinite before that. */
+  /** The last commit index received from the predecessor; infinite until the first message. */
   commitBefore: Index;
   /** The commit index that the predecessor was last sent. */
   acknowledged: Index;
@@ -53,9 +53,9 @@ export interface Place {
 /** The reads of one turn. */
 export interface PendingRead {
   readonly context: number;
-  /** Not before the reads arrived. */
+  /** The time when the reads were registered, at or after their arrival. */
   readonly sinceMs: number;
-  /** The query that was sent in this epoch, and the end of the log then; null: none was. */
+  /** The version query sent in this epoch and the last log index at that time, or null. */
   query: { readonly id: number; readonly last: Index } | null;
 }
 
@@ -65,20 +65,20 @@ export class ChainState {
   readonly log: Log;
   readonly writes: Writes;
   readonly outbox: Outbox<ChainMessage> = new Outbox();
-  /** The newest epoch of an earlier process. This process is never a member in it. */
+  /** The epoch restored from disk. After a restart, a node is a member only in later epochs. */
   readonly restoredEpoch: Term;
 
   epoch: Term;
-  /** The newest one that the catalog gave; null while the chain has none. */
+  /** The latest layout from the catalog; null until the chain has one. */
   layout: Layout | null = null;
-  /** Null: this node takes no part in `epoch`. */
+  /** This node's position in the chain, or null if it has none in this epoch. */
   place: Place | null = null;
   config: Config = EMPTY_CONFIG;
   /** Messages of later epochs: other nodes may read the catalog a moment earlier. */
   early: ChainMessage[] = [];
 
   commit: Index;
-  /** Handed to the machine, and reported by it. */
+  /** The last index passed to the state machine, and the last index it reported as applied. */
   applying: Index;
   applied: Index;
 
@@ -93,14 +93,14 @@ export class ChainState {
   /** Entries that this node reported as durable may be missing. */
   recovering: boolean;
 
-  /** What the driver was told last. */
+  /** The values last reported to the replica, used to detect changes. */
   readonly told: { leadership: Leadership; recovering: boolean };
 
   constructor(settings: ChainSettings, restored: Restored, start: { random: Random; now: number }) {
     const { mark, entries, hardState, recovering } = restored;
     this.settings = settings;
     this.commit = Math.max(restored.commit, mark.index, recovering ? 0 : restored.applied);
-    // The lost entries may have replaced those after the commit index.
+    // In recovery, drop uncommitted entries: the lost entries may have overwritten them.
     const kept = recovering ? entries.slice(0, this.commit - mark.index) : entries;
     this.log = new Log({ index: mark.index, term: mark.term }, kept);
     this.writes = new Writes(this.log.last);

@@ -4,10 +4,10 @@ import type { Acknowledge, ChainMessage, Forward } from './message.ts';
 import { onVersionReply } from './reads.ts';
 import type { ChainState, Place } from './state.ts';
 
-/** Messages that are kept for a later epoch. Senders repeat what is dropped. */
+/** Maximum number of buffered messages from future epochs. Senders resend dropped ones. */
 const EARLY_MAX = 32;
 
-/** Handles a message of another node. Never throws, whatever it says. */
+/** Handles a message from another node. Never throws, even for invalid content. */
 export function step(state: ChainState, message: ChainMessage): void {
   if (message.epoch > state.epoch) {
     // Only the catalog starts an epoch. The first `forward` of a link has no entries.
@@ -25,7 +25,7 @@ export function step(state: ChainState, message: ChainMessage): void {
       onAcknowledge(state, place, message);
       return;
     case 'version-query': {
-      // Before its epoch has begun, a tail does not know what the last one committed.
+      // Until it commits in its own epoch, a tail does not know the previous tail's commit index.
       if (!state.isTail || !state.hasBegun) return;
       const reply = { queryId: message.queryId, commit: state.commit };
       state.outbox.send({ kind: 'version-reply', ...state.envelope(message.from), ...reply });
@@ -69,7 +69,7 @@ function onForward(state: ChainState, place: Place, message: Forward): void {
   if (message.wantsReply) place.replyDue ??= 'received';
 }
 
-/** Whether the log has another entry at an index where it is known to be right. */
+/** Whether a position conflicts with the verified part of the local log. */
 function differs({ log }: ChainState, place: Place, { index, term }: Forward['previous']): boolean {
   return index <= place.verified && (log.term(index) ?? term) !== term;
 }
@@ -84,7 +84,7 @@ function onAcknowledge(state: ChainState, place: Place, message: Acknowledge): v
   link.onAcknowledge({ ...message, received, commit });
 }
 
-/** Takes the commit index from the tail. False: it names a version that does not exist here. */
+/** Adopts the tail's commit index. Returns false if it is beyond the verified local log. */
 function learnCommit(
   state: ChainState,
   place: Place,
