@@ -3,7 +3,7 @@ import type { Entry, Index } from '../raft/entry.ts';
 import type { Machine, SnapshotOutcome } from '../replica/machine.ts';
 import { decodeEntry, encodeEntry, type Stamped } from './formats.ts';
 
-/** What commands are applied to. An exception from a method stops the node. */
+/** The state to which commands are applied. An exception from a method stops the node. */
 export interface CommandState {
   /** The last entry that the state includes. The machine advances it. */
   applied: Index;
@@ -13,7 +13,7 @@ export interface CommandState {
   persist(): void;
   /** Writes a durable copy, and returns its size in bytes. */
   save(path: string): number;
-  /** Replaces the state by such a copy. */
+  /** Replaces the state with a copy written by `save`. */
   load(path: string): void;
 }
 
@@ -28,7 +28,7 @@ export class CommandMachine implements Machine {
   readonly #state: CommandState;
   readonly #staged: Stamped[] = [];
   readonly #results = new Map<Index, readonly (Uint8Array | null)[]>();
-  /** The state may be half changed, and must not reach the disk. */
+  /** Set after an exception: the state may be half changed and must not be persisted. */
   #hasFailed = false;
 
   constructor(state: CommandState) {

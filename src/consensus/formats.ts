@@ -11,7 +11,7 @@ const TAG = 0x01_4c_52_51;
 
 /** A command as it is proposed. */
 export interface Request {
-  /** Empty: it has none. */
+  /** The idempotency key, or '' for none. */
   readonly key: string;
   readonly command: Uint8Array;
 }
@@ -29,7 +29,7 @@ export interface State {
   readonly snapshot: Uint8Array;
 }
 
-/** The entry for the commands of one turn. */
+/** Encodes a batch of commands as one log entry. */
 export function encodeEntry(commands: readonly Stamped[]): Uint8Array {
   const writer = new ByteWriter().u32(TAG);
   for (const { timeMs, seed, key, command } of commands) {
@@ -50,7 +50,7 @@ export function decodeEntry(data: Uint8Array): Stamped[] {
   return commands;
 }
 
-/** A state file, which is also what the leader sends as a snapshot. */
+/** Encodes a state file. The leader sends snapshots in the same format. */
 export function encodeState({ applied, kept, snapshot }: State): Uint8Array {
   const writer = new ByteWriter().u32(TAG).u32(0).varint(applied);
   kept.write(writer);

@@ -8,7 +8,7 @@ export { type ProposeOptions, type RaftMember, RaftNode, type WaitOptions } from
 export type { RaftNodeOptions } from './options.ts';
 export type { CommandContext, StateMachine } from './state-machine.ts';
 
-// Its ports, each with a real implementation and one for tests.
+// The node's I/O interfaces, each with a real implementation and one for tests.
 export type { Clock, Timer } from '../base/clock.ts';
 export { ManualClock } from '../base/manual-clock.ts';
 export { type Random, Sfc32 } from '../base/prng.ts';
@@ -21,7 +21,7 @@ export type { Disk, DiskFile } from '../storage/disk.ts';
 export { MemoryDisk } from '../storage/memory-disk.ts';
 export { NodeDisk } from '../storage/node-disk.ts';
 
-// The protocol without input and output.
+// The Raft protocol core, which performs no I/O.
 export { EMPTY_CONFIG } from '../raft/config-codec.ts';
 export type { Config, ConfigChange, Member } from '../raft/config.ts';
 export type { Effects, SnapshotMark, Write } from '../raft/effects.ts';

@@ -22,7 +22,7 @@ export function newKey(timeMs: number = Date.now()): string {
   return `${Math.floor(timeMs)}-${randomBytes(12).toString('hex')}`;
 }
 
-/** When a key was created; NaN for a text that is no key. */
+/** Returns the creation time of a key, or NaN if the key is malformed. */
 export function timeOfKey(key: string): number {
   return Number(/^(\d{1,15})-\w{1,40}$/.exec(key)?.[1]);
 }
@@ -45,7 +45,7 @@ export class KeptResults {
     for (const [key, result] of this.#results) writer.text(key).blob(result);
   }
 
-  /** Calls `apply` unless the key was used before. Null: the key is too old to tell. */
+  /** Calls `apply` unless the key was used before. Returns null if the key is too old to tell. */
   once(key: string, apply: () => Uint8Array): Uint8Array | null {
     const known = this.#results.get(key);
     if (known !== undefined) return known;
@@ -61,7 +61,7 @@ export class KeptResults {
     this.#bytes += OVERHEAD_BYTES + result.length;
   }
 
-  /** Many at once: each iteration of a Map first passes over its deleted entries. */
+  /** Drops many results at once, because each new Map iteration must skip deleted entries. */
   #dropOldest(): void {
     for (const [key, result] of this.#results) {
       if (this.#bytes <= KEPT_BYTES_MAX * 0.75) return;

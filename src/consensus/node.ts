@@ -13,7 +13,7 @@ import { Proposer } from './proposer.ts';
 /** The largest command. Entries stay in memory, and one must not delay heartbeats for long. */
 export const COMMAND_BYTES_MAX: number = 8 * 1024 * 1024;
 
-/** Calls that wait on one node; further ones are refused. */
+/** Maximum number of pending calls per node. Further calls are rejected. */
 const CALLS_MAX = 16_384;
 const TIMEOUT_MS = 10_000;
 const RETRY_MS = 20;

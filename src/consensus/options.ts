@@ -8,13 +8,13 @@ import type { StateMachine } from './state-machine.ts';
 
 /** The options of `RaftNode.open`. */
 export interface RaftNodeOptions {
-  /** In its initial state; the node restores it from the directory. */
+  /** The state machine, in its initial state. The node restores it from the directory. */
   readonly machine: StateMachine;
   /** Holds the log and the snapshots. It is created when missing. */
   readonly directory: string;
-  /** `host:port`, where other nodes reach this one. Missing: the node stays alone. */
+  /** The `host:port` at which other nodes reach this one. Omit it for a single node. */
   readonly address?: Address;
-  /** Where it listens. Default: `address`. */
+  /** The address to listen on. Default: `address`. */
   readonly listen?: Address;
   /** Default: `address`. */
   readonly id?: NodeId;
@@ -24,7 +24,7 @@ export interface RaftNodeOptions {
   readonly join?: readonly Address[];
   /** A replica applies commands but does not vote. Default: `voter`. */
   readonly role?: 'voter' | 'replica';
-  /** Nodes prove to each other that they know it. Without one, any process can join. */
+  /** The shared secret that authenticates nodes. Without one, any process can join. */
   readonly secret?: string | null;
   /** The time without a heartbeat before an election starts. Default: 1000. */
   readonly electionTimeoutMs?: number;

@@ -13,7 +13,7 @@ import { timeOfKey } from './kept-results.ts';
 const WAITING_BYTES_MAX = 32 * 1024 * 1024;
 const OVERHEAD_BYTES = 512;
 
-/** Once a key from the future is dropped, all keys are refused until its time. */
+/** Limit on a key's clock skew. Evicting a future key would block all keys until its time. */
 const KEY_AHEAD_MS_MAX = 60_000;
 
 /** Takes a command to the leader's log, in one attempt. Errors are texts: `code: message`. */
@@ -85,7 +85,7 @@ export class Proposer {
   }
 }
 
-/** Why an outcome has no result. */
+/** Returns the error text for a failed proposal. */
 function errorOf(outcome: ProposalOutcome): string {
   if (outcome.kind === 'applied') return 'forgotten: the key is too old to tell if it was used';
   if (outcome.kind === 'unknown') return `unknown-outcome: ${outcome.reason}`;

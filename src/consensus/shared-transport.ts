@@ -2,10 +2,10 @@ import type { Socket } from 'node:net';
 
 import { type TcpOptions, TcpTransport } from '../peer/tcp.ts';
 
-/** Further connections of clients are closed at once. */
+/** Maximum number of client connections. Further ones are closed immediately. */
 const CONNECTIONS_MAX = 1024;
 
-/** How long answers may take to leave once the node has stopped. */
+/** Time allowed for sending pending responses at shutdown. */
 const GRACE_MS = 1000;
 
 /** An HTTP/2 server without a listener. */

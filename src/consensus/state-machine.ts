@@ -24,7 +24,7 @@ export interface StateMachine {
   restore(snapshot: Uint8Array): void;
 }
 
-/** What the log holds besides a command. It is equal on all nodes, and after a restart. */
+/** Metadata logged with a command. It is the same on all nodes and after a restart. */
 export interface CommandContext {
   /** The position in the log. Commands that reach the leader together share it. */
   readonly index: Index;
