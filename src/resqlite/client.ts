@@ -27,7 +27,7 @@ export type ClientRequest = { readonly command: string } | { readonly query: str
 
 /** Sends one request at a time to the leader, which it finds by itself. */
 export class ResqliteClient {
-  /** Other servers ignore keys, so a command must not be sent to them twice. */
+  /** Whether the server deduplicates by key. If not, a command must never be resent. */
   #supportsKeys = false;
   #members: readonly Address[];
   #current: { readonly address: Address; readonly client: Client } | null = null;

@@ -12,7 +12,7 @@ import { StatementMachine } from './statement-machine.ts';
 
 const FINGERPRINT_BYTES = 8;
 
-/** A command begins with a fingerprint of the leader's functions, and runs with those only. */
+/** Prefixes each command with a fingerprint of the leader's SQL functions, which must match. */
 export class MachineWithFunctions extends StatementMachine {
   readonly #fingerprint: Uint8Array;
 

@@ -17,10 +17,10 @@ import { MachineWithFunctions } from './functions.ts';
 import { KEY_METADATA, MEMBERS_METADATA, REMOVE_COMMAND } from './protocol.ts';
 import type { Outcome } from './statement-machine.ts';
 
-/** Further calls are refused. */
+/** Maximum number of concurrent calls. Further calls are rejected. */
 const CALLS_MAX = 4096;
 
-/** For all incomplete requests together, and for all responses that clients have not read. */
+/** Memory limit for all incomplete requests, and for all responses not yet read by clients. */
 const BUFFERED_BYTES_MAX = 268_435_456;
 
 /** How a node is started. Its id is its address. */

@@ -9,7 +9,7 @@ const ENDS_TRANSACTION = /^(?:COMMIT\b|END\b|ROLLBACK\b(?![^]*\bTO\b))/i;
 /** Turns lines of input into requests. A transaction becomes one request when it ends. */
 export class Session {
   readonly #splitter = new StatementSplitter();
-  /** The statements since BEGIN. Nothing is added once it is too long to be sent. */
+  /** The statements since BEGIN. Stops growing once it exceeds the request size limit. */
   #transaction = '';
 
   /** Whether a statement is incomplete. */
@@ -17,7 +17,7 @@ export class Session {
     return this.#splitter.pending() !== null;
   }
 
-  /** What `line` completes, in order: requests, and errors for what cannot be sent. */
+  /** Adds a line of input. Returns the requests it completes, or errors for invalid ones. */
   push(line: string): (ClientRequest | Error)[] {
     const command = line.trim();
     if (!this.isContinued && command.startsWith('.')) {
@@ -28,7 +28,7 @@ export class Session {
     return this.#splitter.push(`${line}\n`).flatMap(({ text }) => this.#take(text));
   }
 
-  /** The same for the end of the input. */
+  /** Ends the input and returns the remaining requests or errors. */
   finish(): (ClientRequest | Error)[] {
     const isIncomplete = this.#splitter.finish() !== null;
     if (this.#transaction !== '') return [refusal('not executed: the transaction has no COMMIT')];

@@ -91,7 +91,7 @@ export class StatementMachine implements StateMachine {
       this.#foreignKeys = Number(execute(connection, 'PRAGMA foreign_keys')[0]?.[0]);
       return { rows };
     } catch (error) {
-      // An error with a cause comes from this process. Other nodes may not have it: stop this one.
+      // An error with a cause is local to this process. Stop the node, or it could diverge.
       if (!(error instanceof SqliteError) || error.cause !== undefined) throw error;
       const isLong = error.primary === RESULT.interrupt;
       return { error: isLong ? `interrupted after ${STEPS_MAX} steps` : error.message };
