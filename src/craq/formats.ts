@@ -14,20 +14,20 @@ export function encodeJson(message: unknown): Uint8Array {
   return encodeText(text);
 }
 
-/** The reverse. @throws {SyntaxError} */
+/** Decodes the output of `encodeJson`. @throws {SyntaxError} */
 export function decodeJson(bytes: Uint8Array): unknown {
   return JSON.parse(decodeText(bytes), (name, part: unknown) =>
     name === 'value' && typeof part === 'string' ? Buffer.from(part, 'base64') : part,
   );
 }
 
-/** An object as a store keeps it. */
+/** Encodes an object for storage. */
 export function encodeItem({ version, value }: Item): Uint8Array {
   const writer = new ByteWriter().varint(version);
   return (value === null ? writer : writer.blob(value)).view();
 }
 
-/** The reverse; `bytes` is null for a key that was never written. */
+/** Decodes a stored object. `bytes` is null for a key that was never written. */
 export function decodeItem(key: string, bytes: Uint8Array | null): Item {
   if (bytes === null) return { key, version: 0, value: null };
   const reader = new ByteReader(bytes);

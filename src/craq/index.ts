@@ -4,10 +4,10 @@ export { type ErrorCode, QuorliteError } from '../base/errors.ts';
 export type { Consistency, KeyValue, Transaction, Value, Write } from './key-value.ts';
 export type { Committed, Item } from './operations.ts';
 
-// In the databases of a cluster.
+// Objects kept in the databases of a quorlite cluster.
 export { chainOf, type KeyValueOptions, openKeyValue } from './table/chain-set.ts';
 
-// In stores, on processes of their own.
+// Objects kept in pluggable stores, served by standalone processes.
 export { CraqClient, type CraqClientOptions } from './node/client.ts';
 export type { ChainStatus } from './node/protocol.ts';
 export {

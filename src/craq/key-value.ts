@@ -39,7 +39,7 @@ export interface Transaction extends Partial<Omit<Sets, 'write'>> {
   readonly write?: readonly Write[];
 }
 
-/** Where the objects are. */
+/** The storage backend of a `KeyValue`. */
 export interface Objects {
   transact(sets: Sets): Promise<Committed | Failure>;
   read(key: string, consistency: Consistency): Promise<Item>;

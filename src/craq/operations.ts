@@ -3,7 +3,7 @@
 import { encodeText, NO_BYTES } from '../base/bytes.ts';
 import { QuorliteError } from '../base/errors.ts';
 
-/** With a prefix, a key still fits LMDB's limit. */
+/** Maximum key size, chosen so that a prefixed key fits LMDB's limit. */
 export const KEY_BYTES_MAX = 1024;
 
 /** The largest value, and the most that one transaction may send. */
@@ -33,7 +33,7 @@ export interface Change {
   readonly value: Uint8Array;
 }
 
-/** A transaction. Every write is one. */
+/** A transaction's compare, write and read sets. A single write is also a transaction. */
 export interface Sets {
   readonly compare: readonly Pick<Item, 'key' | 'version'>[];
   readonly write: readonly Change[];
@@ -53,7 +53,7 @@ export type Failure = 'conflict' | 'not-integer' | 'too-large';
 
 interface Operation {
   readonly apply: (old: Uint8Array | null, given: Uint8Array) => Uint8Array | null | Failure;
-  /** The same over the columns `old` and `given`. A text is a `Failure`. */
+  /** The operation as SQL over the columns `old` and `given`. A text result is a `Failure`. */
   readonly sql: string;
 }
 
@@ -142,7 +142,7 @@ export function checkCount(name: string, value: number): void {
   if (!Number.isSafeInteger(value) || value < 0) refuse(`${name} must be an integer, 0 or more`);
 }
 
-/** A failure as the caller sees it. */
+/** Converts a failure to the error that the caller gets. */
 export function errorOf(failure: Exclude<Failure, 'conflict'>): QuorliteError {
   return failure === 'too-large'
     ? new QuorliteError(

@@ -27,7 +27,7 @@ export interface CraqClientOptions {
   readonly node: Address;
   /** The process that takes writes. Default: `node`. */
   readonly coordinator?: Address;
-  /** How long a request may take, with its repetitions. Default: 10 seconds. */
+  /** The timeout of a request, including retries. Default: 10 seconds. */
   readonly timeoutMs?: number;
 }
 
@@ -114,7 +114,7 @@ class Connection {
       } catch (cause) {
         const error = QuorliteError.from(cause, 'address');
         if (error.code === 'unknown-outcome') unknown = error;
-        // The reason of an earlier attempt says more than the timeout.
+        // Prefer an earlier attempt's error, which is more informative than the timeout.
         if (last === null || !signal.aborted) last = error;
       }
       // An address that has never answered is probably wrong.

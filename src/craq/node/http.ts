@@ -66,7 +66,7 @@ async function serve(stream: ServerHttp2Stream, answer: Answer): Promise<void> {
   }
 }
 
-/** A text is an error. */
+/** Sends the response. A string `body` is sent as an error. */
 function reply(stream: ServerHttp2Stream, body: Uint8Array | string): void {
   if (stream.destroyed || stream.closed) return;
   stream.respond({ ':status': typeof body === 'string' ? 400 : 200 });

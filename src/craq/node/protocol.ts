@@ -7,7 +7,7 @@ import type { Sets } from '../operations.ts';
 /** Contains the version of the protocol. */
 export const PATH = '/craq/1';
 
-/** How long a process works on one request. The client repeats it. */
+/** The server's timeout for one attempt, after which the client retries. */
 export const ATTEMPT_MS = 2000;
 
 /** A request. All attempts of one transaction have the same `id`. */

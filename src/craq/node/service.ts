@@ -13,11 +13,11 @@ import type { StoreState } from '../stores/state.ts';
 import { type Catalog, isCoordinator } from './catalog.ts';
 import { ATTEMPT_MS, type ChainStatus, parseError, type Request } from './protocol.ts';
 
-/** What a process has once it has joined. */
+/** The components that exist once the process has joined the cluster. */
 export interface ServiceParts {
   readonly node: OpenedNode;
   readonly catalog: Catalog;
-  /** Of the chain. */
+  /** The chain's replica on this process. */
   readonly replica: Replica;
   readonly proposer: Proposer;
   readonly state: StoreState;

@@ -43,7 +43,7 @@ export interface NodeOptions extends CoordinatorOptions {
 export interface CraqProcess {
   /** Resolves when it has stopped: with the reason, or with null after a clean `close`. */
   readonly stopped: Promise<Error | null>;
-  /** Stops it. A node leaves the chain first, and joins again at its next start. */
+  /** Stops the process. A node leaves the chain first, and rejoins at its next start. */
   close(): Promise<void>;
 }
 
@@ -54,7 +54,7 @@ export interface CraqProcess {
  * const coordinator = await startCoordinator({ address: '127.0.0.1:1234', directory: 'c' });
  */
 export function startCoordinator(options: CoordinatorOptions): Promise<CraqProcess> {
-  // It gets no entries of the chain, so its store stays empty.
+  // A coordinator receives no chain entries, so its store stays empty.
   return start({ ...options, role: 'voter', store: memoryStore, versions: 'demand' });
 }
 
@@ -118,7 +118,7 @@ async function start(options: Settings): Promise<CraqProcess> {
       return failure;
     } finally {
       catalog.close();
-      // A deferred batch comes first.
+      // Let a deferred batch be written first.
       await new Promise((resolve) => void setImmediate(resolve));
       await store.close();
     }
@@ -136,7 +136,7 @@ async function start(options: Settings): Promise<CraqProcess> {
   };
 }
 
-/** Stops the node if it fails. */
+/** Opens the node's stored state. A failure stops the node. */
 async function openState(
   node: OpenedNode,
   options: Settings,

@@ -134,7 +134,7 @@ async function run(open: OpenStore, check: Case): Promise<void> {
   }
 }
 
-/** A store under the code that a node runs on it. The test plays the chain. */
+/** Runs a node's storage code on a store, with the test acting as the chain. */
 class Member {
   readonly store: Store;
   readonly directory: string;

@@ -23,7 +23,7 @@ const POSITION = 'position';
 const REPLY_BYTES_MAX = 16 * 1024 * 1024;
 const OVERHEAD_BYTES = 128;
 
-/** Versions in memory. Those of further keys are read from the store. */
+/** Maximum number of version numbers cached in memory. Others are read from the store. */
 const VERSIONS_MAX = 1_000_000;
 
 /** The replies numbered from `first` to before `next` are stored. */
@@ -32,10 +32,10 @@ const NO_REPLIES = { first: 0, next: 0, bytes: 0, forgottenMs: 0 };
 /** When a node reads the version numbers of its objects into memory. */
 export type VersionLoading = 'start' | 'demand';
 
-/** How a `StoreState` is made. */
+/** The options of `StoreState`. */
 export interface StateOptions {
   readonly disk: Disk;
-  /** Gets the copy of a store that is not durable. */
+  /** The directory in which a non-durable store is saved. */
   readonly directory: string;
   readonly versions: VersionLoading;
   /**
@@ -52,7 +52,7 @@ export class StoreState implements CommandState {
   readonly #options: StateOptions;
   readonly #versions = new Map<string, number>();
   #batch = new Map<string, Uint8Array | null>();
-  /** The batch has entries, and all of them are complete. */
+  /** Whether the batch is ready to flush: it is not empty and has no half-applied entry. */
   #isDue = false;
   #replies = { ...NO_REPLIES };
 

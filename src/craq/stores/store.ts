@@ -3,7 +3,7 @@
  * `close` are synchronous. An exception stops the node. Check an implementation with `storeCases`.
  */
 export interface Store {
-  /** False: it is empty when it is opened, and the node refills it from a file and the log. */
+  /** If false, the store opens empty and the node refills it from a file and the log. */
   readonly isDurable: boolean;
   /** Null if the key is missing. Later calls must not change the returned bytes. */
   get(key: string): Uint8Array | null;

@@ -42,7 +42,7 @@ const LIST = `SELECT count, key, version, value FROM craq_chains LEFT JOIN craq_
       WHERE key > ? ORDER BY key LIMIT ${PAGE.items}))
   WHERE start < ${PAGE.bytes}) ORDER BY key`;
 
-/** What a client assumes when it reads. */
+/** A read's consistency options, and the number of chains that the client assumes. */
 export interface View extends Consistency {
   /** The number of chains. */
   readonly count: number;
