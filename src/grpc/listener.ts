@@ -24,9 +24,9 @@ export interface GrpcListenerOptions {
   readonly services: readonly GrpcService[];
   /** The largest message from a client; default 4 MiB. */
   readonly messageBytesMax?: number;
-  /** Further connections are closed at once; default 1,024. */
+  /** Maximum number of connections; default 1,024. Further ones are closed immediately. */
   readonly connectionsMax?: number;
-  /** They see every call, including those for reflection. */
+  /** Interceptors for every call, including reflection calls. */
   readonly interceptors?: readonly ServerInterceptor[];
   /** Does the TLS handshake, then calls `serve` or closes the socket; missing: no encryption. */
   readonly secure?: ((socket: Socket, serve: (secure: Socket) => void) => void) | undefined;
@@ -34,7 +34,7 @@ export interface GrpcListenerOptions {
 
 /** A gRPC server that listens. */
 export interface GrpcListener {
-  /** With the port that was bound. */
+  /** The listening address, with the port that was actually bound. */
   readonly address: Address;
   /** Refuses new calls, waits at most `graceMs` for running ones, then closes all connections. */
   stop(graceMs: number): Promise<void>;

@@ -4,7 +4,7 @@ import { loadSync, type PackageDefinition, type ServiceDefinition } from '@grpc/
 
 import { assert } from '../base/assert.ts';
 
-/** Beside both `src` and `dist`. */
+/** The `proto` directory. The same relative path works from `src` and from `dist`. */
 const DIRECTORY = fileURLToPath(new URL('../../proto', import.meta.url));
 
 /** A service in a file of the package's directory `proto`. */
