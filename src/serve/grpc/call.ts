@@ -17,7 +17,7 @@ import { MAIN } from '../http/exchange.ts';
 import { TIMEOUT_MS, TIMEOUT_MS_MAX } from '../http/parameters.ts';
 import type { InFlight } from '../in-flight.ts';
 
-/** What the services of a node share. */
+/** The dependencies shared by a node's gRPC services. */
 export interface ServiceParts {
   readonly databases: Databases;
   readonly gate: Gate;
@@ -27,14 +27,14 @@ export interface ServiceParts {
   readonly stopping: AbortSignal;
 }
 
-/** What calls of all kinds have. */
+/** The members common to unary and streaming calls. */
 export type Call = EventEmitter &
   Pick<ServerUnaryCall<unknown, unknown>, 'cancelled' | 'metadata' | 'getHost' | 'getDeadline'>;
 
 const FORMAT = formatToNumber({ ...PLAIN_FORMAT, protocol: 'typed' });
 
 /**
- * Finds the database `named` for `call`; empty: the one that its metadata names.
+ * Finds the database `named` for `call`. If `named` is empty, the call's metadata names it.
  *
  * @throws {QuorliteError} `unauthorized`, `unknown-database`
  */
@@ -96,7 +96,7 @@ export function databaseIn(metadata: Metadata): string {
   return fieldOf(metadata, 'quorlite-database') ?? MAIN;
 }
 
-/** What the gate needs to know about a call. */
+/** Extracts the details of a call that the access check needs. */
 export function senderOf(host: string, metadata: Metadata): Sender {
   return {
     host,

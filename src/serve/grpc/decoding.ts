@@ -12,12 +12,12 @@ import { QuorliteError } from '../../base/errors.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { statusOf } from './status.ts';
 
-/** Methods that need no permission, or never end. Their requests have only names. */
+/** Methods limited to small requests, because they need no permission or never end. */
 const SMALL_METHODS = /^\/grpc\.|\/Changes$/;
 const SMALL_BYTES_MAX = 32_768;
 const SMALL_WAITING_MAX = 100;
 
-/** Tags and lengths in one message; a field has two at most. */
+/** Maximum number of tags and lengths in one message. A field has at most two. */
 const NUMBERS_MAX = 1_000_000;
 
 interface FieldReader {

@@ -15,7 +15,7 @@ const RESULT = { column: 0x0a, row: 0x12, rowsAffected: 0x18, lastInsertRowid: 0
 const ROW = { value: 0x0a };
 const VALUE = { integer: 0x08, real: 0x11, text: 0x1a, blob: 0x22 };
 
-/** `BatchResponse`; with one result, the same bytes are an `ExecuteResponse`. */
+/** Encodes a `BatchResponse`. With one result, the bytes are also an `ExecuteResponse`. */
 export function encodeResults(results: readonly TypedResult[], index: number): Uint8Array {
   const response = new ByteWriter();
   const part = new ByteWriter();
@@ -33,7 +33,7 @@ export function encodeResults(results: readonly TypedResult[], index: number): U
   return response.u8(RESPONSE.index).varint(index).view();
 }
 
-/** `QueryResponse`, whose fields are also the first two of `Result`. */
+/** Encodes a `QueryResponse`, whose fields are also the first two of `Result`. */
 export function encodeRows({ columns, types, values }: Done, withColumns: boolean): Uint8Array {
   const [response, row, value] = [new ByteWriter(), new ByteWriter(), new ByteWriter()];
   if (withColumns) {
@@ -52,7 +52,7 @@ export function encodeRows({ columns, types, values }: Done, withColumns: boolea
   return response.view();
 }
 
-/** `Column` or `Error`: two strings. */
+/** Encodes a message of two strings: `Column` or `Error`. */
 function pairOf(first: string, second: string): Uint8Array {
   return new ByteWriter().u8(0x0a).text(first).u8(0x12).text(second).view();
 }
@@ -64,7 +64,7 @@ function writeValue(writer: ByteWriter, value: Value): void {
   else if (value !== null) writer.u8(VALUE.blob).blob(value);
 }
 
-/** `sint64`. */
+/** Writes a protobuf `sint64`. */
 function writeInteger(writer: ByteWriter, value: bigint): void {
   const number = Number(value);
   if (Math.abs(number) < SMALL_END) writer.small(number);

@@ -22,7 +22,7 @@ export function unary<Request>(
   };
 }
 
-/** A method with many responses. The next one is made when the connection has taken the last. */
+/** Creates a streaming handler, which produces each response once the previous one is sent. */
 export function streaming<Streamed extends Call & Writable>(
   parts: ServiceParts,
   run: (parts: ServiceParts, call: Streamed) => AsyncIterable<object>,

@@ -16,11 +16,11 @@ import { statusOf } from './status.ts';
 
 /** Limits of all calls together. */
 export interface CallLimits {
-  /** For each service, so that calls which need no rights cannot keep the others out. */
+  /** Maximum concurrent calls per service, so that unauthenticated calls cannot block others. */
   readonly callsMax: number;
-  /** For messages that have not arrived completely. */
+  /** The memory budget for partially received messages. */
   readonly arriving: BodyBudget;
-  /** For responses that clients have not taken. */
+  /** The memory budget for responses that clients have not read yet. */
   readonly untaken: BodyBudget;
 }
 
@@ -48,7 +48,7 @@ export function limitCalls({ callsMax, arriving, untaken }: CallLimits): ServerI
     const request: ArrivingBody = new ArrivingBody(() => {
       stream.removeAllListeners('data');
       arriving.release(request);
-      // Only the end of the stream frees what has arrived. A refusal says that nothing was done.
+      // Close the stream to free its data. Refuse only unstarted calls: a refusal means no effect.
       if (hasBegun) stream.destroy();
       else {
         refuse('large messages are arriving');
@@ -87,7 +87,7 @@ export function limitCalls({ callsMax, arriving, untaken }: CallLimits): ServerI
             if (method.requestStream) begin();
             if (!stream.closed) next(message);
           },
-          // A single request waits in memory for this.
+          // A unary request stays in memory until the client half-closes the stream.
           onReceiveHalfClose: (next) => {
             begin();
             if (!stream.closed) next();

@@ -41,7 +41,7 @@ export function statementOf(message: StatementMessage | null): Statement {
   };
 }
 
-/** Stops soon after the second one: a text can have millions of statements. */
+/** Counts statements, but stops soon after the second, because a text can have millions. */
 function countStatements(sql: string): number | 'more' {
   const splitter = new StatementSplitter();
   let count = 0;
@@ -68,7 +68,7 @@ export function rowsOf({ columns, values }: Done): Value[][] {
   return rows;
 }
 
-/** `Change`. Integers must have been read as bigints. */
+/** Builds a `Change` message. Integers must have been read as bigints. */
 export function changeMessage(change: Change): object {
   if (change.kind === 'schema') return { operation: change.kind, sql: change.sql };
   const { kind: operation, table, before, after } = change;
@@ -87,7 +87,7 @@ function valueOf(message: ValueMessage | null): Value {
   return message?.real ?? message?.text ?? message?.blob ?? null;
 }
 
-/** `Value`, for the generic encoder. */
+/** Builds a `Value` message for the generic encoder. */
 export function valueMessage(value: Value): ValueMessage {
   if (typeof value === 'bigint') return { integer: String(value) };
   if (typeof value === 'number') return { real: value };

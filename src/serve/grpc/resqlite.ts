@@ -10,20 +10,20 @@ import type { GrpcService } from '../../grpc/listener.ts';
 import type { ServiceName } from '../../grpc/proto.ts';
 import { NotLeaderError, statusOf } from './status.ts';
 
-/** Has `ClientCommand`. */
+/** The ReSqlite service that has the `ClientCommand` method. */
 export const RAFT_SERVICE: ServiceName = { file: 'resqlite/raft.proto', name: 'proto_raft.Raft' };
 
 const SQL_SERVICE = { file: 'resqlite/resqlite.proto', name: 'proto_resqlite.ReSqlite' };
 
-/** What a client of either service asks. */
+/** A client request to either ReSqlite service. */
 export interface ResqliteRequest {
   /** `query` must not write. `any` comes from `SendSqlCommand`, which does not say. */
   readonly kind: 'command' | 'query' | 'any';
   /** One or more statements; never blank. */
   readonly sql: string;
-  /** Empty: the default one. */
+  /** The database name; empty for the default database. */
   readonly database: string;
-  /** For its metadata and deadline. */
+  /** The gRPC call, which provides the metadata and the deadline. */
   readonly call: ServerUnaryCall<unknown, unknown>;
 }
 

@@ -23,17 +23,17 @@ import { resqliteServices } from './resqlite.ts';
 import { SQL_SERVICE, sqlService } from './sql.ts';
 import { statusOf } from './status.ts';
 
-/** Open calls of all connections; as many as HTTP has connections. */
+/** Maximum number of open calls over all connections; equal to the HTTP connection limit. */
 const CALLS_MAX = 10_000;
 
-/** What the server is made of. */
+/** The settings and dependencies of the gRPC server. */
 export interface GrpcServerOptions extends Omit<GateOptions, 'allowOrigin'> {
   readonly databases: Databases;
   readonly logger: Logger;
   readonly limits: HttpLimits;
-  /** That of the HTTP server; null: there is none. */
+  /** The HTTP server's tracker of running requests, or null without an HTTP server. */
   readonly inFlight: InFlight | null;
-  /** Null: connections are not encrypted. */
+  /** TLS settings; null for no encryption. */
   readonly tls: TlsAcceptor | null;
   /** The gRPC address of another node; empty when it is not known. */
   readonly addressOf: (id: NodeId) => Promise<Address>;
@@ -79,7 +79,7 @@ export async function startGrpcServer(
   return { address: listener.address, stop };
 }
 
-/** Every call passes the gate before its messages are read. */
+/** Returns an interceptor that checks access for each call before its messages are read. */
 function admitCalls({ gate, logger }: ServiceParts): ServerInterceptor {
   return ({ path }, call) => {
     const admit = async (metadata: Metadata): Promise<Metadata> => {

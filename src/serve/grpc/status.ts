@@ -5,7 +5,7 @@ import type { Address } from '../../base/ids.ts';
 import type { Logger } from '../../base/logger.ts';
 import { reportInternal } from '../internal-error.ts';
 
-/** Clients retry UNAVAILABLE, so only errors after which nothing was done have it. */
+/** Clients retry UNAVAILABLE, so it is used only if the request had no effect. */
 const STATUS: Readonly<Record<ErrorCode, status>> = {
   'invalid-request': status.INVALID_ARGUMENT,
   forbidden: status.PERMISSION_DENIED,
@@ -45,10 +45,10 @@ const STATUS: Readonly<Record<ErrorCode, status>> = {
   configuration: status.INTERNAL,
 };
 
-/** A message travels in a trailer, percent-encoded, and many clients take 8 KiB of those. */
+/** Error messages are sent percent-encoded in trailers, which many clients limit to 8 KiB. */
 const DETAILS_LENGTH_MAX = 800;
 
-/** This node does not lead, and has done nothing. */
+/** The request was not executed because this node is not the leader. */
 export class NotLeaderError extends QuorliteError {
   /** The leader's gRPC address; empty when it is not known. */
   readonly leader: Address;
