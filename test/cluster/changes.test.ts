@@ -42,7 +42,7 @@ test('changes are recorded when enabled, and can be read on every node', async (
     joined.database.changes({ after, timeoutMs: 0 }),
   );
   await assert.rejects(tooOld ?? Promise.resolve(), { code: 'not-kept', message: /any more/ });
-  await assert.rejects(tooNew ?? Promise.resolve(), { code: 'not-kept', message: /another one/ });
+  await assert.rejects(tooNew ?? Promise.resolve(), { code: 'not-kept', message: /replaced/ });
   // Writes made while recording is disabled leave a gap in the changes.
   await databases.configure('main', { changes: false }, 5000);
   await execute(database, ['INSERT INTO t VALUES (3)']);

@@ -200,7 +200,7 @@ test('a joining node must authenticate as a user when users exist', async () => 
   });
   const join = [cluster.peerAddress(0)];
   const stranger = await cluster.open(1, { join, joinTimeoutMs: 1000 });
-  assert.match((await stranger.stopped)?.message ?? '', /^Found no cluster.*unauthorized: no/);
+  assert.match((await stranger.stopped)?.message ?? '', /^Timed out while.*unauthorized: no/);
   await cluster.open(2, { join, joinAs: 'ann:x' });
   await until('the vote', async () => ((await voters(cluster, 0)) === 'n1,n3' ? true : null));
   assert.deepEqual(asked, [null, 'ann:x']);

@@ -113,9 +113,9 @@ test('a transaction handle is valid for one request, and a forged one is rejecte
   await session.run('INSERT INTO t (b) VALUES (1)');
   const twice = new Session(followers[0] ?? leader);
   for (const [tried, message] of [
-    [name, /gone on with it already/],
+    [name, /name was already used/],
     [`${name}x`, /cannot be reached/],
-    [name?.replace('.1@', '.9@') ?? null, /gone on with it already/],
+    [name?.replace('.1@', '.9@') ?? null, /name was already used/],
     [`wA.1@${name?.split('@')[1]}`, /does not know it/],
     ['', /does not know it/],
     ['wA.1', /does not know it/],
@@ -141,7 +141,7 @@ test('a client that lost a reply can end its transaction with an older handle', 
     const startedMs = performance.now();
     await execute(leader, ['INSERT INTO t (b) VALUES (2)']);
     assert(performance.now() - startedMs < 4000);
-    await assert.rejects(session.run('COMMIT'), { message: /its client has given it up/ });
+    await assert.rejects(session.run('COMMIT'), { message: /its client abandoned it/ });
   }
   assert.deepEqual(await rows(leader, 'SELECT DISTINCT b FROM t'), [[2]]);
 });

@@ -61,7 +61,7 @@ test('authentication is required as soon as the first user is created', async ()
     ];
     assert.equal((await ask(null, 'POST /db/execute', setUp)).status, 200);
     const alone = await ask(null, 'PUT /users/ann', { password: 'a', perms: ['query'] });
-    assert.match(alone.text, /nobody could change users any more: first make one/);
+    assert.match(alone.text, /no administrator would remain: first add a user/);
     const root = { password: 'r', perms: ['all'] };
     assert.equal((await ask(null, 'PUT /users/root', root)).status, 200);
     for (const request of ['GET /status', 'GET /users', 'GET /db/query?q=SELECT+1'])
@@ -82,7 +82,7 @@ test('authentication is required as soon as the first user is created', async ()
     await ask('root:r', 'DELETE /users/ann/tokens/app');
     assert.equal((await ask(token, 'GET /db/query?q=SELECT+1')).status, 401);
     const last = await ask('root:r', 'DELETE /users/root');
-    assert.match(last.text, /nobody could change users/);
+    assert.match(last.text, /no administrator would remain/);
     assert.equal((await ask('root:r', 'DELETE /users/ann')).status, 200);
     assert.equal((await ask('ann:a', 'GET /db/query?q=SELECT+1')).status, 401);
   });
@@ -141,7 +141,7 @@ test("a restricted user's transactions are limited, and end when rights are revo
     const { baton } = await runAs(ask, 'root:r', null, 'BEGIN READONLY', count);
     await ask('root:r', 'POST /users/ann', reader('draft'));
     const old = await runAs(ask, 'ann:a', said[0]?.baton ?? null, 'SELECT * FROM draft');
-    assert.match(old.text, /Cannot go on with the transaction: .* rights/);
+    assert.match(old.text, /Cannot continue the transaction: .* rights/);
     assert.doesNotMatch((await runAs(ask, 'root:r', baton, count, 'COMMIT')).text, /"error"/);
   });
 });
@@ -355,17 +355,14 @@ test('quorlite user: invalid changes are rejected and have no effect', async () 
     );
     return `${ended.code} ${ended.stderr}${ended.stdout}`;
   };
-  assert.match(
-    await user('add ann --allow query', 'a\n'),
-    /^1 .*nobody could change users any more/,
-  );
+  assert.match(await user('add ann --allow query', 'a\n'), /^1 .*no administrator would remain/);
   assert.match(await user('add root --allow all'), /^1 .*: standard input is empty/);
   assert.match(await user('add root --allow all', 'r:t\r\n'), /^0 root logs in with a password\n/);
   assert.match(await user('list'), /^1 .*needs a user with the permission users/);
   assert.match(await user('list --user root'), /^1 .*password of root without a terminal: write/);
   const root = '--user root:r:t';
   assert.match(await user(`add root ${root}`, 'other'), /^1 .*there is a user root already/);
-  assert.match(await user(`set root --allow none ${root}`), /^1 .*nobody could change users/);
+  assert.match(await user(`set root --allow none ${root}`), /^1 .*no administrator would remain/);
   assert.match(await user(`remove app ${root}`), /^1 .*there is no user app/);
 });
 

@@ -92,7 +92,7 @@ test('a witness cannot change its role or bootstrap a cluster', async () => {
   await assert.rejects(cluster.open(2), refusal);
   await assert.rejects(cluster.open(3, { role: 'witness' }), {
     code: 'configuration',
-    message: /Cannot found a cluster as witness/,
+    message: /Cannot create a cluster as witness/,
   });
   const { database } = await cluster.open(2, { role: 'witness' });
   await database.caughtUp(20_000);

@@ -131,7 +131,7 @@ test('the chain needs a majority of its coordinators, except for weaker reads', 
   }
   await until(
     'both to vote',
-    () => logged.filter((line) => line.endsWith('in decisions'))[1] ?? null,
+    () => logged.filter((line) => line.endsWith('members or voters'))[1] ?? null,
   );
   await running.get(FIRST)?.close();
   await running.get(0)?.close();

@@ -54,7 +54,7 @@ test('serve rejects incomplete TLS options', () => {
   refuses({ httpCert: 'a.crt' }, /both a certificate and its key, --http-cert and --http-key$/);
   refuses({ peerVerifyName: 'a' }, /both a certificate and its key, --peer-cert and --peer-key$/);
   const http = { httpCert: 'a.crt', httpKey: 'a.key', httpVerifyCommonName: 'app' };
-  refuses(http, /common name app: nobody needs a certificate; give --http-verify-client, too$/);
+  refuses(http, /common name app: client certificates are off; give --http-verify-client, too$/);
   check({ ...http, httpVerifyClient: 'true' });
 });
 
