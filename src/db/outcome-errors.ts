@@ -61,7 +61,7 @@ function refusal(reason: RefusalReason): QuorliteError {
     case 'disk-full':
       return new QuorliteError(
         'disk-full',
-        'Cannot accept the write: the disk of the leader is full. Free some space; reads still work',
+        'Cannot accept the write: the disk of the leader is full. Free some space; reads continue',
       );
     case 'short-chain':
       return new QuorliteError(

@@ -115,7 +115,7 @@ test('makeReplica() durably records that the log lost applied entries', () => {
   const disk = diskWith(foundingWrite([SELF]));
   assert.equal(reasonOn(disk), null);
   assert.equal(start(disk, 5).raft.status().recovering, true);
-  assert.match(reasonOn(disk) ?? '', /outlived/);
+  assert.match(reasonOn(disk) ?? '', /ahead of the log/);
   assert.equal(start(disk, 1).raft.status().recovering, true, 'also when the state goes back');
 });
 

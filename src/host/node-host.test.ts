@@ -152,7 +152,7 @@ function start(from: MemoryDisk, clock: ManualClock) {
   return { disk, host, machine, stopped, offer };
 }
 
-test('NodeHost completes an interrupted snapshot installation before accepting another', async () => {
+test('NodeHost completes an interrupted snapshot installation before a new one', async () => {
   const clock = new ManualClock();
   const { host, machine, offer } = start(await interrupted(clock), clock);
   assert.equal(machine.restored.length, 1);

@@ -56,7 +56,7 @@ function open(): { readonly db: Quorlite; readonly asked: string[] } {
   return { db: new Quorlite(port, DEFAULTS), asked: database.asked };
 }
 
-test('a transaction uses the name from the last reply, and its reads go through execute()', async () => {
+test('a transaction uses the name from the last reply, and reads via execute()', async () => {
   const { db, asked } = open();
   await db.transaction(async (tx) => {
     await tx.execute`INSERT INTO t VALUES (1)`;
