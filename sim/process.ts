@@ -3,7 +3,7 @@ import { must } from '../src/base/assert.ts';
 import { QuorliteError } from '../src/base/errors.ts';
 import type { GroupId } from '../src/base/ids.ts';
 import { type Logger, type LogLine, silentLogger } from '../src/base/logger.ts';
-import { wayIn } from '../src/host/founding.ts';
+import { planJoin } from '../src/host/founding.ts';
 import { NodeHost } from '../src/host/node-host.ts';
 import { CLUSTER_GROUP, type NodePorts } from '../src/host/node-ports.ts';
 import { type NodeStorage, openStorage } from '../src/host/open-storage.ts';
@@ -191,7 +191,7 @@ export class NodeProcess {
         role: node.role,
         persist: null,
         sleepAfterMs: setup.sleepAfterMs ?? NEVER_MS,
-        way: wayIn({ self: address, join, expect }),
+        plan: planJoin({ self: address, join, expect }),
         initialData: null,
       },
       {

@@ -37,7 +37,7 @@ const RETRY_MS = 500;
  * A replacement database starts this far above the old one's log index, so that reads waiting for
  * any index of the old database can complete.
  */
-const INDEX_ROOM = 1_000_000_000;
+const INDEX_GAP = 1_000_000_000;
 
 /** Manages the databases listed in the catalog. Each is backed by a group on this node. */
 export class NodeDatabases implements Databases {
@@ -252,7 +252,7 @@ export class NodeDatabases implements Databases {
       await pipeline(within(pieces, maxBytes, node), new LargeFile(upload));
       await this.#catchUp(FIND_MS);
       const old = this.#followed.named(name) ?? null;
-      const index = old === null ? 1 : (await indexOf(old)) + INDEX_ROOM;
+      const index = old === null ? 1 : (await indexOf(old)) + INDEX_GAP;
       const write = (path: string): Promise<number> => node.import(upload, path, index);
       const replaces = old?.record.id ?? null;
       return await this.#make({ name, replaces, like: replaces, write, isForeign: true, reader });
@@ -276,7 +276,7 @@ export class NodeDatabases implements Databases {
   /** Checks for free disk space and returns a function that writes a copy of the group. */
   async #copying(group: DatabaseGate): Promise<Source['write']> {
     await group.caughtUp(FIND_MS);
-    this.#entered.node.keepRoom(group.status().databaseBytes);
+    this.#entered.node.checkFreeSpace(group.status().databaseBytes);
     return (path) => group.copy(path);
   }
 
@@ -359,7 +359,7 @@ async function* within(
     bytes += piece.length;
     if (maxBytes > 0 && bytes > maxBytes)
       throw new QuorliteError('too-large', `the database may have ${maxBytes} bytes at most`);
-    node.keepRoom(piece.length);
+    node.checkFreeSpace(piece.length);
     yield piece;
   }
 }

@@ -43,8 +43,8 @@ export async function openNode(
     entered: entered.promise,
     stopped: ended.promise,
     grpcAddressOf: (id) => node.grpcAddressOf(id),
-    turnTo: (way) => {
-      node.turnTo(way);
+    setJoinPlan: (plan) => {
+      node.setJoinPlan(plan);
     },
     leaveCluster: () => node.leaveCluster(),
     stop: async () => {

@@ -23,7 +23,7 @@ const OPTIMIZE = 'PRAGMA optimize(0x10002)';
 
 /** Size limit for automatic VACUUM, which sends every used page through the log. */
 const VACUUM_BYTES_MAX = 268_435_456;
-const ROOM = `SELECT CASE
+const FREE_SPACE = `SELECT CASE
     WHEN free * 10 < pages THEN 'little'
     WHEN (pages - free) * size > ${VACUUM_BYTES_MAX} THEN 'too large'
     ELSE 'much'
@@ -131,9 +131,9 @@ export class Upkeep {
     await table.change([[sql, now, BigInt(record.id)]], STEP_MS);
     await catchUp(STEP_MS);
     if (column === 'optimized') return run(group, OPTIMIZE, WORK_MS);
-    const room = await ask(group, ROOM, STEP_MS);
-    if (room === 'little') return null;
-    if (room === 'much') return run(group, 'VACUUM', WORK_MS);
-    return `it is ${room}: load a backup without unused space (--vacuum) in its place`;
+    const free = await ask(group, FREE_SPACE, STEP_MS);
+    if (free === 'little') return null;
+    if (free === 'much') return run(group, 'VACUUM', WORK_MS);
+    return `it is ${free}: load a backup without unused space (--vacuum) in its place`;
   }
 }

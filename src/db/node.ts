@@ -1,6 +1,6 @@
 import type { Address, NodeId } from '../base/ids.ts';
 import type { Logger } from '../base/logger.ts';
-import type { WayIn } from '../host/founding.ts';
+import type { JoinPlan } from '../host/founding.ts';
 import type { Participation } from '../host/participation.ts';
 import type { TransportFactory, TransportName } from '../peer/transports.ts';
 import type { PersistOptions } from '../replica/compaction.ts';
@@ -89,7 +89,7 @@ export interface RunningNode {
   /** Returns another node's gRPC address, or '' if it has none or does not respond. */
   grpcAddressOf(id: NodeId): Promise<Address>;
   /** Replaces the join settings, for example with addresses from service discovery. */
-  turnTo(way: WayIn): void;
+  setJoinPlan(plan: JoinPlan): void;
   /**
    * Removes this node from its cluster, unless it is the only member. Call `stop` afterwards; the
    * node then restarts as a new node.

@@ -8,11 +8,11 @@ import { type DatabaseLimits, DEFAULT_SETTINGS } from '../command/database-setti
 import { declareFunctions } from '../functions/declare.ts';
 import type { ChainCatalog } from '../host/chains/record.ts';
 import type { WriteCopy } from '../host/found-on-copy.ts';
-import { foundersIn, type WayIn } from '../host/founding.ts';
+import { foundersIn, type JoinPlan } from '../host/founding.ts';
 import type { Group } from '../host/group.ts';
+import type { GroupPlan } from '../host/hosted-group.ts';
 import { FIRST_GROUP, CLUSTER_GROUP } from '../host/node-ports.ts';
 import { type OpenedNode, openNode as openHost } from '../host/open-node.ts';
-import type { GroupPlan } from '../host/resident.ts';
 import { ENTRY_FORMAT } from '../machine/entry.ts';
 import { importFile } from '../machine/import.ts';
 import type { DatabaseMachine } from '../machine/machine.ts';
@@ -208,8 +208,8 @@ export class DatabaseNode {
   }
 
   /** Replaces the join settings, for example with addresses from service discovery. */
-  turnTo(way: WayIn): void {
-    this.#node.host.turnTo(way);
+  setJoinPlan(plan: JoinPlan): void {
+    this.#node.host.setJoinPlan(plan);
   }
 
   /** Registers a group and makes its database available through `gate`. */
@@ -266,7 +266,7 @@ export class DatabaseNode {
   import(from: string, to: string, index: Index): Promise<Index> {
     const { clock, disk } = this.#node;
     return new Promise((resolve, reject) => {
-      this.keepRoom(statSync(from).size);
+      this.checkFreeSpace(statSync(from).size);
       importFile({ disk, clock, from, to, index, cancellation: { cancelled: false } }, (error) => {
         if (error === null) resolve(index);
         else reject(error);
@@ -323,8 +323,8 @@ export class DatabaseNode {
   }
 
   /** @throws {QuorliteError} `disk-full` if writing `bytes` would leave too little free space */
-  keepRoom(bytes: number): void {
-    this.#node.keepRoom(bytes);
+  checkFreeSpace(bytes: number): void {
+    this.#node.checkFreeSpace(bytes);
   }
 
   /** Removes a group from this node, with its data. */

@@ -14,7 +14,7 @@ import { CountingMachine } from '../replica/machine.suite.ts';
 import type { Replica } from '../replica/replica.ts';
 import { MemoryDisk } from '../storage/memory-disk.ts';
 import { SnapshotStore } from '../storage/snapshots.ts';
-import { type WayIn, wayIn, NO_WAY } from './founding.ts';
+import { type JoinPlan, planJoin, EMPTY_JOIN_PLAN } from './founding.ts';
 import { NodeHost } from './node-host.ts';
 import { CLUSTER_GROUP, type NodeHostOptions } from './node-ports.ts';
 import { type NodeStorage, openStorage } from './open-storage.ts';
@@ -110,7 +110,7 @@ export const PLAIN_OPTIONS: Omit<NodeHostOptions, 'id' | 'incarnation' | 'client
   cluster: null,
   version: '',
   entryFormat: 1,
-  way: NO_WAY,
+  plan: EMPTY_JOIN_PLAN,
   initialData: null,
   leases: false,
   electionTimeoutMs: 1000,
@@ -158,20 +158,20 @@ export class TestNode {
       },
       onSpace: () => {},
     });
-    const way = wayIn({ self: address, join, expect: bootstrapExpect });
+    const plan = planJoin({ self: address, join, expect: bootstrapExpect });
     const { incarnation } = this.storage.directory;
     this.transport = network.transport({
       ...helloOf(id, address),
       role,
       incarnation,
-      founders: way.founders,
+      founders: plan.founders,
     });
-    this.host = this.#makeHost(way, { role, trailingBytes });
+    this.host = this.#makeHost(plan, { role, trailingBytes });
     void this.transport.start(this.host);
     this.host.start(address);
   }
 
-  #makeHost(way: WayIn, options: Pick<NodeHostOptions, 'role' | 'trailingBytes'>): NodeHost {
+  #makeHost(plan: JoinPlan, options: Pick<NodeHostOptions, 'role' | 'trailingBytes'>): NodeHost {
     const { directory, journal } = this.storage;
     const { node: id, incarnation, cluster: known } = directory;
     const clock = this.#clock;
@@ -183,7 +183,7 @@ export class TestNode {
         incarnation,
         cluster: known,
         clientAddress: `${id}:2`,
-        way,
+        plan,
         ...options,
       },
       {

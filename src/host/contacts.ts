@@ -4,7 +4,7 @@ import type { Hello, Transport } from '../peer/transport.ts';
 import type { Member } from '../raft/config.ts';
 import type { Measures } from '../replica/measures.ts';
 import { Absence } from './absence.ts';
-import type { WayIn } from './founding.ts';
+import type { JoinPlan } from './founding.ts';
 import { isUnchanged } from './member.ts';
 
 /** Manages this node's connections to its peers and tracks disconnected members. */
@@ -15,7 +15,7 @@ export class Contacts {
   readonly #measures: Measures;
   /** Members whose connections have ended. */
   readonly #lost = new Map<NodeId, Member>();
-  #way: WayIn;
+  #plan: JoinPlan;
   /** The cluster members listed in the join response. */
   #hosts: readonly Member[] = [];
   /** Whether this node has seen a leader, and so has current member addresses. */
@@ -23,26 +23,26 @@ export class Contacts {
 
   constructor(
     { clock, transport }: { readonly clock: Clock; readonly transport: Transport },
-    options: { readonly self: NodeId; readonly way: WayIn; readonly measures: Measures },
+    options: { readonly self: NodeId; readonly plan: JoinPlan; readonly measures: Measures },
   ) {
-    const { self, way, measures } = options;
+    const { self, plan, measures } = options;
     this.#self = self;
     this.#transport = transport;
     this.#measures = measures;
-    this.#way = way;
+    this.#plan = plan;
     this.absence = new Absence(clock, (id) => {
       return id === self || transport.connected().some((peer) => peer.id === id);
     });
   }
 
   /** The current settings for joining or bootstrapping a cluster. */
-  get way(): WayIn {
-    return this.#way;
+  get plan(): JoinPlan {
+    return this.#plan;
   }
 
   /** Replaces the join settings. Call `connect` afterwards. */
-  turnTo(way: WayIn): void {
-    this.#way = way;
+  setJoinPlan(plan: JoinPlan): void {
+    this.#plan = plan;
   }
 
   /** Sets the members from the join response, used until this node is in the configuration. */
@@ -77,7 +77,7 @@ export class Contacts {
       .map(({ id, peerAddress }) => ({ id, address: peerAddress }));
     // Keep using the join addresses until this node has seen a leader and has peers.
     const isFound = this.#hasLeader && peers.length > 0;
-    const places = isFound ? [] : this.#way.join;
+    const places = isFound ? [] : this.#plan.join;
     const others = places.filter((place) => peers.every(({ address }) => address !== place));
     this.#transport.connect([...peers, ...others.map((address) => ({ id: null, address }))]);
   }

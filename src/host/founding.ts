@@ -48,7 +48,7 @@ export function foundersIn({ members, voters }: Config): readonly Member[] {
 }
 
 /** Settings that tell a new node how to join or bootstrap a cluster. */
-export interface WayIn {
+export interface JoinPlan {
   /** Addresses of the nodes to join, or to bootstrap a cluster with. */
   readonly join: readonly Address[];
   /** The result of `foundersOf`; empty if the node only joins or runs alone. */
@@ -58,14 +58,14 @@ export interface WayIn {
 }
 
 /** Empty join settings: the node waits until it is given addresses. */
-export const NO_WAY: WayIn = { join: [], founders: '', isAlone: false };
+export const EMPTY_JOIN_PLAN: JoinPlan = { join: [], founders: '', isAlone: false };
 
 /**
  * Builds the join settings from the node's options.
  *
  * @throws {QuorliteError} as `foundersOf`
  */
-export function wayIn(options: Parameters<typeof foundersOf>[0]): WayIn {
+export function planJoin(options: Parameters<typeof foundersOf>[0]): JoinPlan {
   const { join, expect } = options;
   const isAlone = join.length === 0 && expect === 0;
   return { join, founders: foundersOf(options), isAlone };

@@ -13,8 +13,6 @@ import type { Replica } from '../replica/replica.ts';
 import { TOPIC } from '../replica/topics.ts';
 import { foundedGroup, foundingWrite } from './founding.ts';
 import type { Group } from './group.ts';
-import { LateMachine, type OpenMachine } from './late-machine.ts';
-import type { RestoredGroup } from './node-ports.ts';
 import {
   type GroupPlan,
   hasOthers,
@@ -22,9 +20,11 @@ import {
   isEqual,
   logStartOf,
   membersOf,
-  type Resident,
-} from './resident.ts';
-import { endOf, logOf, restingPlace, SleepAgreement, type Sleeping } from './sleep.ts';
+  type HostedGroup,
+} from './hosted-group.ts';
+import { LateMachine, type OpenMachine } from './late-machine.ts';
+import type { RestoredGroup } from './node-ports.ts';
+import { endOf, logOf, sleepPosition, SleepAgreement, type Sleeping } from './sleep.ts';
 import { Usage } from './usage.ts';
 import { WitnessMachine } from './witness-machine.ts';
 
@@ -97,7 +97,7 @@ export class Groups {
   knowsGroupsOf: (id: NodeId) => boolean = () => true;
   readonly #port: GroupsPort;
   readonly #agreement: SleepAgreement;
-  readonly #residents = new Map<GroupId, Resident>();
+  readonly #groups = new Map<GroupId, HostedGroup>();
   /** The members of the cluster, which every group should also have. */
   #members: readonly Member[] = [];
   #timer: Timer | null = null;
@@ -117,19 +117,19 @@ export class Groups {
   }
 
   get count(): number {
-    return this.#residents.size;
+    return this.#groups.size;
   }
 
   /** The number of groups in memory. */
   get awake(): number {
-    return [...this.#residents.values()].filter(({ stage }) => stage !== 'asleep').length;
+    return [...this.#groups.values()].filter(({ stage }) => stage !== 'asleep').length;
   }
 
   /** Registers a group. Returns the tracker in which callers record client activity. */
   add(plan: GroupPlan): Usage {
     const { group } = plan;
     const log = this.#port.restored(group);
-    const resident: Resident = {
+    const hosted: HostedGroup = {
       plan,
       usage: new Usage(this.#port.clock),
       staysAwake: plan.staysAwake,
@@ -144,94 +144,94 @@ export class Groups {
       isOffered: false,
       isRemoved: false,
     };
-    this.#residents.set(group, resident);
+    this.#groups.set(group, hosted);
     // A group that may have lost entries must be awake for its leader to repair it.
-    if (plan.staysAwake || (log?.recovering ?? null) !== null) this.#wake(resident);
-    else if (this.#members.length > 0 && hasOthers(resident, this.#members)) {
+    if (plan.staysAwake || (log?.recovering ?? null) !== null) this.#wake(hosted);
+    else if (this.#members.length > 0 && hasOthers(hosted, this.#members)) {
       // The group missed the last `follow`. Update its members: a leaving node waits for that.
       this.#alignTimer?.cancel();
       this.#alignTimer = this.#port.clock.after(0, () => this.#align());
     }
-    return resident.usage;
+    return hosted.usage;
   }
 
   /** Wakes the group and prevents it from sleeping again. */
   keepAwake(group: GroupId): void {
-    const resident = this.#residents.get(group);
-    if (resident === undefined || resident.staysAwake) return;
-    resident.staysAwake = true;
-    this.#wake(resident);
+    const hosted = this.#groups.get(group);
+    if (hosted === undefined || hosted.staysAwake) return;
+    hosted.staysAwake = true;
+    this.#wake(hosted);
   }
 
   /** Sets the log of a group just created here. @throws {QuorliteError} `moved` if removed */
   founded(group: GroupId, log: RestoredGroup): void {
-    const resident = this.#residents.get(group);
-    if (resident === undefined) {
+    const hosted = this.#groups.get(group);
+    if (hosted === undefined) {
       this.#port.remove(group);
       throw new QuorliteError('moved', 'aborted while this node was unreachable: try again');
     }
-    assert(resident.stage === 'asleep' && resident.log === null, () => `Group ${group} is used`);
-    resident.log = log;
+    assert(hosted.stage === 'asleep' && hosted.log === null, () => `Group ${group} is used`);
+    hosted.log = log;
   }
 
   /** Returns the last index of a sleeping group, or 0 if it has no log here. */
   restingIndex(group: GroupId): Index {
-    return endOf(this.#residents.get(group)?.log ?? null).index;
+    return endOf(this.#groups.get(group)?.log ?? null).index;
   }
 
   /** Returns the group's replica, or null if the group is not in memory. */
   replica(group: GroupId): Replica | null {
-    return this.#residents.get(group)?.open?.group.replica ?? null;
+    return this.#groups.get(group)?.open?.group.replica ?? null;
   }
 
   /** Removes a group from this node, with its data. */
   remove(group: GroupId): void {
-    const resident = this.#residents.get(group);
-    if (resident === undefined || resident.stage === 'asleep') this.#forget(group);
-    else if (!resident.isRemoved) {
-      resident.isRemoved = true;
-      if (resident.stage === 'awake') this.#sleep(resident);
+    const hosted = this.#groups.get(group);
+    if (hosted === undefined || hosted.stage === 'asleep') this.#forget(group);
+    else if (!hosted.isRemoved) {
+      hosted.isRemoved = true;
+      if (hosted.stage === 'awake') this.#sleep(hosted);
     }
   }
 
   #forget(group: GroupId): void {
-    const resident = this.#residents.get(group);
-    this.#residents.delete(group);
+    const hosted = this.#groups.get(group);
+    this.#groups.delete(group);
     this.#port.remove(group);
     // Deliver the queued calls, so that their senders get an error response.
-    if (resident !== undefined) this.#deliver(resident);
+    if (hosted !== undefined) this.#deliver(hosted);
   }
 
   /** Wakes a group for a local client. `onAwake` is called unless the group is already in use. */
   wake(group: GroupId): void {
-    const resident = this.#residents.get(group);
-    if (resident === undefined) return;
-    if (resident.stage === 'awake') {
-      this.#use(resident);
+    const hosted = this.#groups.get(group);
+    if (hosted === undefined) return;
+    if (hosted.stage === 'awake') {
+      this.#use(hosted);
       return;
     }
-    resident.isWanted = true;
-    this.#wake(resident);
+    hosted.isWanted = true;
+    this.#wake(hosted);
   }
 
   /** Queues a packet for a group that is not ready. Returns false if the caller must handle it. */
   onPacket(from: NodeId, packet: Packet): boolean {
     if (!('group' in packet)) return false;
-    const resident = this.#residents.get(packet.group);
-    if (resident === undefined || resident.isReady) return false;
-    const isAwake = resident.stage === 'awake';
+    const hosted = this.#groups.get(packet.group);
+    if (hosted === undefined || hosted.isReady) return false;
+    const isAwake = hosted.stage === 'awake';
     if (isAwake && packet.kind !== 'call') return false;
     // Drop replies to requests that the group sent before it slept.
     if (packet.kind === 'raft' && packet.message.kind.endsWith('-reply')) return true;
-    if (resident.waiting.length < WAITING_MAX) resident.waiting.push({ from, packet });
-    if (isAwake) this.#use(resident);
-    else this.#wake(resident);
+    if (hosted.waiting.length < WAITING_MAX) hosted.waiting.push({ from, packet });
+    if (isAwake) this.#use(hosted);
+    else this.#wake(hosted);
     return true;
   }
 
   /** Drops the queued packets from a disconnected peer. */
   onDisconnected(peer: NodeId): void {
-    for (const { waiting } of this.#residents.values()) {
+    for (const { waiting } of this.#groups.values()) {
       const others = waiting.filter(({ from }) => from !== peer);
       waiting.splice(0, waiting.length, ...others);
     }
@@ -239,24 +239,24 @@ export class Groups {
 
   /** Opens the state machine of a group that this node now leads. */
   onLeader(group: GroupId): void {
-    const resident = this.#residents.get(group);
-    if (resident !== undefined) this.#use(resident);
+    const hosted = this.#groups.get(group);
+    if (hosted !== undefined) this.#use(hosted);
   }
 
   /** Sets the cluster's members and starts applying them to every group. */
   follow(members: readonly Member[]): void {
     this.#members = members;
-    for (const { open } of this.#residents.values()) open?.group.membership.follow(members);
+    for (const { open } of this.#groups.values()) open?.group.membership.follow(members);
     this.#alignTimer?.cancel();
     this.#align();
   }
 
   /** Whether `id` is a committed member of any group, as far as this node knows. */
   hasMember(id: NodeId): boolean {
-    return [...this.#residents.values()].some((resident) => {
-      const core = resident.open?.group.replica.core;
+    return [...this.#groups.values()].some((hosted) => {
+      const core = hosted.open?.group.replica.core;
       const settled = core?.protocol === 'raft' ? core.settledConfig?.members : undefined;
-      return (settled ?? membersOf(resident)).some((member) => member.id === id);
+      return (settled ?? membersOf(hosted)).some((member) => member.id === id);
     });
   }
 
@@ -268,69 +268,69 @@ export class Groups {
 
   /** Wakes the groups whose members differ from the cluster's, a few at a time. */
   #align(): void {
-    const others = [...this.#residents.values()].filter((resident) => {
-      const members = membersOf(resident);
+    const others = [...this.#groups.values()].filter((hosted) => {
+      const members = membersOf(hosted);
       return members.length > 0 && !isEqual(members, this.#members);
     });
     if (others.length === 0 || this.#closed) return;
-    for (const resident of others.slice(0, ALIGNED_AT_ONCE)) this.#wake(resident);
+    for (const hosted of others.slice(0, ALIGNED_AT_ONCE)) this.#wake(hosted);
     this.#alignTimer = this.#port.clock.after(ALIGN_MS, () => this.#align());
   }
 
-  #wake(resident: Resident): void {
-    if (resident.stage !== 'asleep' || this.#closed) return;
-    const { durable, log, plan } = resident;
+  #wake(hosted: HostedGroup): void {
+    if (hosted.stage !== 'asleep' || this.#closed) return;
+    const { durable, log, plan } = hosted;
     const { group } = plan;
     if (durable !== null) {
       const open: OpenMachine = (done) => {
-        this.#openMachine(resident, durable, done);
+        this.#openMachine(hosted, durable, done);
       };
-      this.#open(resident, new LateMachine(durable, open));
+      this.#open(hosted, new LateMachine(durable, open));
       return;
     }
-    resident.stage = 'waking';
-    this.#openMachine(resident, log?.mark?.index ?? 0, (machine) => {
-      if (resident.isRemoved) this.#port.closeMachine(machine, () => this.#forget(group));
-      else this.#open(resident, LateMachine.of(machine));
+    hosted.stage = 'waking';
+    this.#openMachine(hosted, log?.mark?.index ?? 0, (machine) => {
+      if (hosted.isRemoved) this.#port.closeMachine(machine, () => this.#forget(group));
+      else this.#open(hosted, LateMachine.of(machine));
     });
   }
 
   /** Opens the state machine. On a witness, which has no data, `index` is its applied index. */
-  #openMachine(resident: Resident, index: Index, done: (machine: Machine) => void): void {
+  #openMachine(hosted: HostedGroup, index: Index, done: (machine: Machine) => void): void {
     if (this.#port.isWitness) {
-      done(new WitnessMachine(index, this.#port.clock, () => logStartOf(resident)));
+      done(new WitnessMachine(index, this.#port.clock, () => logStartOf(hosted)));
       return;
     }
-    this.#port.openMachine(resident.plan.group, (error, machine) => {
+    this.#port.openMachine(hosted.plan.group, (error, machine) => {
       if (machine === null) this.#port.fatal(must(error, () => 'No machine and no error'));
       else if (this.#closed) this.#port.closeMachine(machine, () => {});
       else done(machine);
     });
   }
 
-  #open(resident: Resident, machine: LateMachine): void {
-    const { group: id, founders } = resident.plan;
+  #open(hosted: HostedGroup, machine: LateMachine): void {
+    const { group: id, founders } = hosted.plan;
     const isFounder = founders.some(({ incarnation }) => incarnation === this.#port.incarnation);
-    if (resident.log === null && isFounder) {
+    if (hosted.log === null && isFounder) {
       // All founders write the same entry, so any of them can be the first leader.
       const write = foundingWrite(founders);
       this.#port.found(id, write);
-      resident.log = foundedGroup(write);
+      hosted.log = foundedGroup(write);
     }
-    const group = this.#port.open(id, machine, resident.log);
+    const group = this.#port.open(id, machine, hosted.log);
     const isHeld = machine.machine === null;
-    resident.open = { group, machine, isHeld };
-    resident.log = null;
-    resident.stage = 'awake';
+    hosted.open = { group, machine, isHeld };
+    hosted.log = null;
+    hosted.stage = 'awake';
     const { core } = group.replica;
-    if (core.protocol === 'chain') resident.staysAwake = true;
-    else if (resident.isWanted) this.#lead(group);
-    else if (resident.waiting.every(({ packet }) => packet.kind === 'call')) core.standSoon();
+    if (core.protocol === 'chain') hosted.staysAwake = true;
+    else if (hosted.isWanted) this.#lead(group);
+    else if (hosted.waiting.every(({ packet }) => packet.kind === 'call')) core.standSoon();
     group.membership.follow(this.#members);
     if (isHeld) group.replica.hold();
-    if (!isHeld || resident.isWanted) this.#use(resident);
-    resident.isWanted = false;
-    this.#deliver(resident);
+    if (!isHeld || hosted.isWanted) this.#use(hosted);
+    hosted.isWanted = false;
+    this.#deliver(hosted);
     this.#lookSoon();
   }
 
@@ -343,21 +343,21 @@ export class Groups {
   }
 
   /** Delivers the queued packets. Some may be queued again. */
-  #deliver({ waiting }: Resident): void {
+  #deliver({ waiting }: HostedGroup): void {
     for (const { from, packet } of waiting.splice(0)) this.#port.deliver(from, packet);
   }
 
   /** Opens the group's state machine and calls `onAwake`, unless that was already done. */
-  #use(resident: Resident): void {
-    const { open } = resident;
-    if (open === null || resident.isUsed) return;
-    resident.isUsed = true;
+  #use(hosted: HostedGroup): void {
+    const { open } = hosted;
+    if (open === null || hosted.isUsed) return;
+    hosted.isUsed = true;
     open.machine.open(() => {
-      if (resident.open !== open) return;
+      if (hosted.open !== open) return;
       if (open.isHeld) open.group.replica.release();
-      resident.isReady = true;
+      hosted.isReady = true;
       this.#port.onAwake(open.group);
-      this.#deliver(resident);
+      this.#deliver(hosted);
     });
   }
 
@@ -365,47 +365,47 @@ export class Groups {
     if (this.#closed) return;
     this.#timer ??= this.#port.clock.after(LOOK_MS, () => {
       this.#timer = null;
-      const residents = [...this.#residents.values()];
-      const awake = residents.filter((one) => one.stage === 'awake' && !one.staysAwake);
+      const groups = [...this.#groups.values()];
+      const awake = groups.filter((one) => one.stage === 'awake' && !one.staysAwake);
       if (awake.length > 0) this.#lookSoon();
       const due = [...awake.filter(isBehind), ...awake.filter((one) => this.#mayOffer(one))];
-      for (const [at, resident] of due.slice(0, KEPT_UP_PER_LOOK).entries())
-        this.#port.clock.after((at * LOOK_MS) / KEPT_UP_PER_LOOK, () => this.#keepUp(resident));
+      for (const [at, hosted] of due.slice(0, KEPT_UP_PER_LOOK).entries())
+        this.#port.clock.after((at * LOOK_MS) / KEPT_UP_PER_LOOK, () => this.#keepUp(hosted));
     });
   }
 
-  #keepUp(resident: Resident): void {
+  #keepUp(hosted: HostedGroup): void {
     if (this.#closed) return;
     // Apply replicated writes in the background, even if no local client needs them.
-    if (isBehind(resident)) this.#use(resident);
-    if (this.#mayOffer(resident)) this.#offer(resident);
+    if (isBehind(hosted)) this.#use(hosted);
+    if (this.#mayOffer(hosted)) this.#offer(hosted);
   }
 
-  #isUnused({ usage, staysAwake }: Resident): boolean {
+  #isUnused({ usage, staysAwake }: HostedGroup): boolean {
     return !staysAwake && usage.idleMs >= this.#port.sleepAfterMs;
   }
 
   /** Whether this node leads the group, the group is idle here, and all followers are current. */
-  #mayOffer(resident: Resident): boolean {
-    const replica = resident.open?.group.replica;
-    if (replica?.isReady !== true || resident.isOffered || !this.#isUnused(resident)) return false;
+  #mayOffer(hosted: HostedGroup): boolean {
+    const replica = hosted.open?.group.replica;
+    if (replica?.isReady !== true || hosted.isOffered || !this.#isUnused(hosted)) return false;
     // Stay awake while a follower is behind: compaction would drop the entries it needs.
     const { progress, last } = replica.raft.status();
     return progress.every(({ match }) => match >= last);
   }
 
   /** Puts a group to sleep if it is idle on all members. */
-  #offer(resident: Resident): void {
-    const { replica } = must(resident.open, () => 'The group is not awake').group;
-    resident.isOffered = true;
-    const { group } = resident.plan;
+  #offer(hosted: HostedGroup): void {
+    const { replica } = must(hosted.open, () => 'The group is not awake').group;
+    hosted.isOffered = true;
+    const { group } = hosted.plan;
     // Move the group to the end of the map, so that others are tried first next time.
-    this.#residents.delete(group);
-    this.#residents.set(group, resident);
+    this.#groups.delete(group);
+    this.#groups.set(group, hosted);
     const end = (): void => {
-      resident.isOffered = false;
+      hosted.isOffered = false;
     };
-    this.#settle(resident, (at) => {
+    this.#settle(hosted, (at) => {
       if (at === null) {
         end();
         return;
@@ -414,42 +414,42 @@ export class Groups {
       const others = members.map(({ id }) => id).filter((id) => id !== replica.raft.leader);
       this.#agreement.offer(others, { group, at }, (agreed) => {
         end();
-        if (!agreed || !this.#canSleepAt(resident, at)) return;
+        if (!agreed || !this.#canSleepAt(hosted, at)) return;
         this.#agreement.tell(others, { group, at });
-        this.#sleep(resident);
+        this.#sleep(hosted);
       });
     });
   }
 
   /** Handles the leader's request to prepare the group for sleep. */
   #settleFor(group: GroupId, done: (at: Position | null) => void): void {
-    const resident = this.#residents.get(group);
-    if (resident?.stage === 'asleep') {
-      done(resident.log === null ? null : endOf(resident.log));
-    } else if (resident?.stage === 'awake' && this.#isUnused(resident)) {
-      this.#settle(resident, done);
+    const hosted = this.#groups.get(group);
+    if (hosted?.stage === 'asleep') {
+      done(hosted.log === null ? null : endOf(hosted.log));
+    } else if (hosted?.stage === 'awake' && this.#isUnused(hosted)) {
+      this.#settle(hosted, done);
     } else done(null);
   }
 
   /** Persists the state. Calls `done` with the log's end, or null if the group cannot sleep. */
-  #settle(resident: Resident, done: (at: Position | null) => void): void {
-    const { open } = resident;
+  #settle(hosted: HostedGroup, done: (at: Position | null) => void): void {
+    const { open } = hosted;
     const { clock } = this.#port;
     if (open === null) {
       done(null);
       return;
     }
     const look = (left: number): void => {
-      const at = resident.open === open ? this.#restingPlace(resident) : null;
+      const at = hosted.open === open ? this.#sleepPosition(hosted) : null;
       if (at !== null || left === 0 || this.#closed) done(at);
       else clock.after(SETTLE_LOOK_MS, () => look(left - 1));
     };
     const { replica } = open.group;
-    if (!resident.isUsed && !isBehind(resident)) {
+    if (!hosted.isUsed && !isBehind(hosted)) {
       look(SETTLE_LOOKS);
       return;
     }
-    this.#use(resident);
+    this.#use(hosted);
     open.machine.open(() => {
       replica.whenApplied(replica.raft.commit, () => {
         replica.compact(0, () => look(SETTLE_LOOKS));
@@ -457,37 +457,37 @@ export class Groups {
     });
   }
 
-  #restingPlace({ open, isUsed }: Resident): Position | null {
-    return open === null ? null : restingPlace(open.group.replica, isUsed);
+  #sleepPosition({ open, isUsed }: HostedGroup): Position | null {
+    return open === null ? null : sleepPosition(open.group.replica, isUsed);
   }
 
   #sleepAt({ group, at }: Sleeping): void {
-    const resident = this.#residents.get(group);
-    if (resident !== undefined && this.#canSleepAt(resident, at)) this.#sleep(resident);
+    const hosted = this.#groups.get(group);
+    if (hosted !== undefined && this.#canSleepAt(hosted, at)) this.#sleep(hosted);
   }
 
-  #canSleepAt(resident: Resident, at: Position): boolean {
-    if (resident.stage !== 'awake' || resident.open === null || this.#closed) return false;
-    if (!this.#isUnused(resident)) return false;
-    const now = this.#restingPlace(resident);
+  #canSleepAt(hosted: HostedGroup, at: Position): boolean {
+    if (hosted.stage !== 'awake' || hosted.open === null || this.#closed) return false;
+    if (!this.#isUnused(hosted)) return false;
+    const now = this.#sleepPosition(hosted);
     return now?.index === at.index && now.term === at.term;
   }
 
-  #sleep(resident: Resident): void {
-    const { group, machine } = must(resident.open, () => 'The group is not awake');
-    resident.stage = 'leaving';
-    resident.open = null;
-    resident.log = resident.isRemoved ? null : logOf(group.replica);
-    resident.durable = machine.durable;
-    const { isUsed } = resident;
+  #sleep(hosted: HostedGroup): void {
+    const { group, machine } = must(hosted.open, () => 'The group is not awake');
+    hosted.stage = 'leaving';
+    hosted.open = null;
+    hosted.log = hosted.isRemoved ? null : logOf(group.replica);
+    hosted.durable = machine.durable;
+    const { isUsed } = hosted;
     if (isUsed) this.#port.onAsleep(group.id);
-    resident.isUsed = false;
-    resident.isReady = false;
+    hosted.isUsed = false;
+    hosted.isReady = false;
     this.#port.close(group);
     const end = (): void => {
-      resident.stage = 'asleep';
-      if (resident.isRemoved) this.#forget(group.id);
-      else if (resident.isWanted || resident.waiting.length > 0) this.#wake(resident);
+      hosted.stage = 'asleep';
+      if (hosted.isRemoved) this.#forget(group.id);
+      else if (hosted.isWanted || hosted.waiting.length > 0) this.#wake(hosted);
     };
     if (!isUsed) end();
     else machine.open((opened) => this.#port.closeMachine(opened, end));

@@ -246,11 +246,11 @@ export class Membership {
     const { members, voters } = this.config;
     const { leader } = this.#replica.raft;
     const isLeaving = members.some(({ id, role }) => id === leader && role === 'leaving');
-    const heir = members.find(
+    const successor = members.find(
       ({ id, role }) => voters.includes(id) && role !== 'leaving' && this.#absence.of(id) === 0,
     );
-    if (!this.#replica.isLeader || !isLeaving || heir === undefined) return false;
-    return this.#replica.transferLeadership(heir.id).ok;
+    if (!this.#replica.isLeader || !isLeaving || successor === undefined) return false;
+    return this.#replica.transferLeadership(successor.id).ok;
   }
 
   /** Makes an automatic change. If it would cost the leader its vote, transfers leadership. */

@@ -17,7 +17,7 @@ import { writeOf } from '../storage/harness.suite.ts';
 import { MemoryDisk } from '../storage/memory-disk.ts';
 import { SnapshotStore } from '../storage/snapshots.ts';
 import { PLAIN_OPTIONS } from './cluster.suite.ts';
-import { NO_WAY } from './founding.ts';
+import { EMPTY_JOIN_PLAN } from './founding.ts';
 import { NodeHost } from './node-host.ts';
 import { CLUSTER_GROUP, FIRST_GROUP, type NodePorts } from './node-ports.ts';
 import { openStorage } from './open-storage.ts';
@@ -113,7 +113,7 @@ function start(from: MemoryDisk, clock: ManualClock) {
       incarnation: 'a',
       cluster: storage.directory.cluster,
       clientAddress: 'a:2',
-      way: { ...NO_WAY, isAlone: true },
+      plan: { ...EMPTY_JOIN_PLAN, isAlone: true },
     },
     {
       clock,

@@ -12,18 +12,19 @@ import { TOPIC } from '../replica/topics.ts';
 import { admit, removedText } from './admission.ts';
 import { Chains } from './chains/chains.ts';
 import { Contacts } from './contacts.ts';
-import { Entrance } from './entrance.ts';
 import { foundingWriteOnCopy, type InitialData, type WriteCopy } from './found-on-copy.ts';
 import {
   foundedGroup,
   foundersIn,
   foundingWrite,
   foundingWriteOfOne,
-  type WayIn,
+  type JoinPlan,
 } from './founding.ts';
 import { Group } from './group.ts';
 import { Groups } from './groups.ts';
 import { Host } from './host.ts';
+import { membersIn } from './hosted-group.ts';
+import { Joiner } from './joiner.ts';
 import { memberOf } from './member.ts';
 import {
   CLUSTER_GROUP,
@@ -35,12 +36,11 @@ import {
 } from './node-ports.ts';
 import { Reaper } from './reaper.ts';
 import { type Inside, ClusterRequests } from './requests.ts';
-import { membersIn } from './resident.ts';
 import { Roster } from './roster.ts';
 import { handOver } from './transfers.ts';
 
 /** How long a removed node stays connected, so that all nodes learn of the removal. */
-const FAREWELL_MS = 1000;
+const REMOVAL_GRACE_MS = 1000;
 
 const REFUSAL = /^(wrong-incarnation|wrong-version|not-member|wrong-cluster): (.*)$/s;
 
@@ -62,10 +62,10 @@ export class NodeHost implements TransportEvents {
   /** All groups that are in memory. */
   readonly #awake = new Map<GroupId, Group>();
   readonly #roster: Roster;
-  #farewell: Timer | null = null;
+  #removalTimer: Timer | null = null;
   #cluster: ClusterId | null;
   #peerAddress: Address = '';
-  #entrance: Entrance | null = null;
+  #joiner: Joiner | null = null;
   #refusesWrites = false;
   /** Whether this node started without belonging to a cluster. */
   #isNew = false;
@@ -81,8 +81,8 @@ export class NodeHost implements TransportEvents {
     this.#events = events;
     this.#cluster = options.cluster;
     this.#roster = new Roster(options.incarnation);
-    const { id: self, way } = options;
-    this.#contacts = new Contacts(ports, { self, way, measures: this.measures });
+    const { id: self, plan } = options;
+    this.#contacts = new Contacts(ports, { self, plan, measures: this.measures });
     this.#host = new Host(ports);
     this.chains = new Chains(options, ports, this.#host);
     this.groups = this.#makeGroups();
@@ -162,18 +162,18 @@ export class NodeHost implements TransportEvents {
     }
     this.#forgetFirst();
     this.#connect();
-    this.#entrance = this.#makeEntrance();
-    this.#entrance.start();
-    return this.#contacts.way.isAlone && this.#options.initialData === null;
+    this.#joiner = this.#makeJoiner();
+    this.#joiner.start();
+    return this.#contacts.plan.isAlone && this.#options.initialData === null;
   }
 
   /** Replaces the join settings, for example with addresses from service discovery. */
-  turnTo(way: WayIn): void {
+  setJoinPlan(plan: JoinPlan): void {
     if (this.#stopped) return;
-    const { founders } = this.#contacts.way;
-    this.#contacts.turnTo(way);
-    this.#entrance?.turnTo(way);
-    if (this.#cluster === null && way.founders !== founders)
+    const { founders } = this.#contacts.plan;
+    this.#contacts.setJoinPlan(plan);
+    this.#joiner?.setJoinPlan(plan);
+    if (this.#cluster === null && plan.founders !== founders)
       this.#contacts.greetAgain(this.#hello());
     this.#connect();
   }
@@ -212,9 +212,9 @@ export class NodeHost implements TransportEvents {
   /** Stops all groups and timers. The caller closes the ports. */
   close(): void {
     this.#stopped = true;
-    this.#entrance?.stop();
+    this.#joiner?.stop();
     this.#reaper.close();
-    this.#farewell?.cancel();
+    this.#removalTimer?.cancel();
     this.chains.close();
     this.groups.close();
     for (const group of this.#awake.values()) group.close();
@@ -271,8 +271,8 @@ export class NodeHost implements TransportEvents {
 
   #hello(): Hello {
     const { version, entryFormat } = this.#options;
-    const { way } = this.#contacts;
-    const founders = this.#cluster === null ? way.founders : '';
+    const { plan } = this.#contacts;
+    const founders = this.#cluster === null ? plan.founders : '';
     const recovering = [...this.#awake.values()]
       .filter(({ replica }) => replica.core.status().recovering)
       .map(({ id }) => id);
@@ -293,13 +293,13 @@ export class NodeHost implements TransportEvents {
     this.#ports.transport.setHello(this.#hello());
   }
 
-  #makeEntrance(): Entrance {
+  #makeJoiner(): Joiner {
     const { clock, logger, transport, calls } = this.#ports;
-    return new Entrance({
+    return new Joiner({
       self: this.self,
       joinAs: this.#options.joinAs,
       timeoutMs: this.#options.joinTimeoutMs,
-      way: this.#contacts.way,
+      plan: this.#contacts.plan,
       clock,
       logger,
       port: {
@@ -463,8 +463,8 @@ export class NodeHost implements TransportEvents {
   #onMembers(): void {
     const { members } = this.#newRoster();
     this.groups.follow(members.filter(({ role }) => role !== 'leaving'));
-    this.#farewell?.cancel();
-    this.#farewell = this.#ports.clock.after(FAREWELL_MS, () => {
+    this.#removalTimer?.cancel();
+    this.#removalTimer = this.#ports.clock.after(REMOVAL_GRACE_MS, () => {
       this.#roster.forget();
       if (this.wasRemoved) this.fail(new QuorliteError('not-member', removedText(this.self.id)));
       else this.#connect();

@@ -11,7 +11,7 @@ import type { PersistOptions } from '../replica/compaction.ts';
 import type { Machine } from '../replica/machine.ts';
 import type { SnapshotStore } from '../storage/snapshots.ts';
 import type { InitialData } from './found-on-copy.ts';
-import type { WayIn } from './founding.ts';
+import type { JoinPlan } from './founding.ts';
 import type { Group } from './group.ts';
 import type { Participation } from './participation.ts';
 
@@ -70,7 +70,7 @@ export interface NodeHostOptions extends Participation {
   readonly version: string;
   readonly entryFormat: number;
   readonly clientAddress: Address;
-  readonly way: WayIn;
+  readonly plan: JoinPlan;
   /** Initial content for a new cluster's first database; null for an empty database. */
   readonly initialData: InitialData | null;
   readonly electionTimeoutMs: number;

@@ -18,14 +18,14 @@ import { SnapshotStore } from '../storage/snapshots.ts';
 import type { PeerTls } from '../tls/peers.ts';
 import { DelayedDisk } from './delayed-disk.ts';
 import type { InitialData } from './found-on-copy.ts';
-import { NO_WAY, type WayIn, wayIn } from './founding.ts';
+import { EMPTY_JOIN_PLAN, type JoinPlan, planJoin } from './founding.ts';
+import { membersIn } from './hosted-group.ts';
 import { leaveCluster } from './leaving.ts';
 import { Machines } from './machines.ts';
 import { NodeHost } from './node-host.ts';
 import { CLUSTER_GROUP, type NodeHostEvents } from './node-ports.ts';
 import { type NodeStorage, openStorage } from './open-storage.ts';
 import type { Participation } from './participation.ts';
-import { membersIn } from './resident.ts';
 import { SpaceWatch } from './space-watch.ts';
 import { SystemClock, SystemRandom } from './system.ts';
 
@@ -109,7 +109,7 @@ export interface OpenedNode {
   /** Groups that have files on this node, whether it takes part in them or not. */
   groupsStored(): readonly GroupId[];
   /** @throws {QuorliteError} `disk-full` if writing `bytes` would leave too little free space */
-  keepRoom(bytes: number): void;
+  checkFreeSpace(bytes: number): void;
   /** Starts the node; `onEntered` follows. Returns false if it must wait for other nodes. */
   start(): boolean;
   /**
@@ -141,12 +141,12 @@ async function open(options: OpenNodeOptions, undo: Undo): Promise<OpenedNode> {
   });
   space.start();
   const { directory, journal } = storage;
-  const way = wayInOf(options, storage);
+  const plan = joinPlanOf(options, storage);
   const snapshots = SnapshotStore.open({ disk, clock, directory: directory.snapshotsPath });
   undo.defer(() => snapshots.close());
   const machines = makeMachines(options, { directory, disk, clock });
   undo.defer(() => machines.closeAll());
-  const transport = await makeTransport(options, storage, { ...time, founders: way.founders });
+  const transport = await makeTransport(options, storage, { ...time, founders: plan.founders });
   undo.defer(() => transport.close());
   const calls = new Calls({ transport, ...time });
   undo.defer(() => calls.close());
@@ -155,7 +155,7 @@ async function open(options: OpenNodeOptions, undo: Undo): Promise<OpenedNode> {
       ...options,
       ...identityOf(storage),
       ...CHOICES,
-      way,
+      plan,
     },
     {
       ...time,
@@ -187,7 +187,7 @@ async function open(options: OpenNodeOptions, undo: Undo): Promise<OpenedNode> {
     storage,
     space,
     groupsStored: () => [...storage.groups, ...directory.groups, ...snapshots.groups],
-    keepRoom: (bytes) => checkFreeSpace(disk, directory.snapshotsPath, bytes),
+    checkFreeSpace: (bytes) => checkFreeSpace(disk, directory.snapshotsPath, bytes),
     start: () => host.start(options.peerAdvertise ?? transport.address ?? ownAddress(options)),
     leaveCluster: () => leave(host, { directory, clock }),
     stop: async () => {
@@ -266,18 +266,18 @@ function identityOf({ directory }: NodeStorage): Pick<Hello, 'id' | 'incarnation
 }
 
 /** Returns the join settings. An existing member ignores its bootstrap options. */
-function wayInOf(options: OpenNodeOptions, storage: NodeStorage): WayIn {
+function joinPlanOf(options: OpenNodeOptions, storage: NodeStorage): JoinPlan {
   keepRole(options, storage);
   const { join, bootstrapExpect: expect, isGuided } = options;
   const isMember = storage.directory.cluster !== null || storage.restored(CLUSTER_GROUP) !== null;
-  if (isGuided || isMember) return { ...NO_WAY, join };
+  if (isGuided || isMember) return { ...EMPTY_JOIN_PLAN, join };
   const self = ownAddress(options);
-  const way = wayIn({ self, join, expect });
+  const plan = planJoin({ self, join, expect });
   const { rejoin } = storage.directory;
   // A node that bootstrapped alone and later left must rejoin, not create a second cluster.
-  const isAlone = way.isAlone || way.founders === self;
-  if (isAlone && rejoin.length > 0) return { ...NO_WAY, join: rejoin };
-  if (!way.isAlone || options.role !== 'witness') return way;
+  const isAlone = plan.isAlone || plan.founders === self;
+  if (isAlone && rejoin.length > 0) return { ...EMPTY_JOIN_PLAN, join: rejoin };
+  if (!plan.isAlone || options.role !== 'witness') return plan;
   const text = 'it has no data. Give it addresses of other nodes to join';
   throw new QuorliteError('configuration', `Cannot create a cluster as witness: ${text}`);
 }

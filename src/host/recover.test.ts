@@ -14,11 +14,11 @@ import { MemoryDisk } from '../storage/memory-disk.ts';
 import { SnapshotStore } from '../storage/snapshots.ts';
 import { SECOND, TestCluster } from './cluster.suite.ts';
 import { foundingWrite } from './founding.ts';
+import { membersIn } from './hosted-group.ts';
 import { CLUSTER_GROUP } from './node-ports.ts';
 import { openStorage } from './open-storage.ts';
 import type { StoredNode } from './read-catalog.ts';
 import { examineGroup, makeClusterAlone } from './recover.ts';
-import { membersIn } from './resident.ts';
 
 const OLD_CLUSTER = 'c'.repeat(32);
 const GROUPS = [CLUSTER_GROUP, SECOND];

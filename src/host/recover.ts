@@ -4,11 +4,11 @@ import { EMPTY_CONFIG, encodeConfig } from '../raft/config-codec.ts';
 import { type Member, PLAIN_ROLE } from '../raft/config.ts';
 import type { Write } from '../raft/effects.ts';
 import type { Index, Position } from '../raft/entry.ts';
+import { membersIn } from './hosted-group.ts';
 import { reconcile } from './make-replica.ts';
 import { CLUSTER_GROUP } from './node-ports.ts';
 import type { NodeStorage } from './open-storage.ts';
 import type { StoredNode } from './read-catalog.ts';
-import { membersIn } from './resident.ts';
 import { endOf } from './sleep.ts';
 
 /** The state of a group as found on a node's disk. */

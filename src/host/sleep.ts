@@ -87,7 +87,7 @@ export function hasCommands({ raft }: Replica, after: Index): boolean {
  * Returns the end of the log if the group can sleep now, otherwise null. The applied index is
  * checked only if the state machine is open (`hasMachine`).
  */
-export function restingPlace(replica: Replica, hasMachine: boolean): Position | null {
+export function sleepPosition(replica: Replica, hasMachine: boolean): Position | null {
   const { raft } = replica;
   const { last, commit, applied, durable, config, recovering } = raft.status();
   const term = raft.term(last);

@@ -6,12 +6,12 @@ import type { Machine } from '../replica/machine.ts';
 import { DirectoryLock } from '../storage/lock.ts';
 import { NodeDisk } from '../storage/node-disk.ts';
 import { SnapshotStore } from '../storage/snapshots.ts';
+import { membersIn } from './hosted-group.ts';
 import { CLUSTER_GROUP } from './node-ports.ts';
 import type { MachinePlace } from './open-node.ts';
 import { openStorage } from './open-storage.ts';
 import { readCatalog, type StoredNode } from './read-catalog.ts';
 import { examineGroup, type KeptGroup, makeClusterAlone } from './recover.ts';
-import { membersIn } from './resident.ts';
 import { SystemClock, SystemRandom } from './system.ts';
 
 /** Options for opening the databases of a stopped node. */

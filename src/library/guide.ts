@@ -4,7 +4,7 @@ import { messageOf } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
 import type { RunningNode } from '../db/node.ts';
 import type { DiscoveredNode, Discovery } from '../discovery/discovery.ts';
-import { NO_WAY, type WayIn } from '../host/founding.ts';
+import { EMPTY_JOIN_PLAN, type JoinPlan } from '../host/founding.ts';
 
 /** Interval between queries to the discovery service. */
 const LOOK_MS = 1000;
@@ -30,11 +30,11 @@ export async function guide(options: GuideOptions, signal: AbortSignal): Promise
   let last = '';
   while (!signal.aborted && node.database.leader() === null) {
     try {
-      const way = await wayFrom(options, signal);
+      const plan = await discoverJoinPlan(options, signal);
       // Bootstrap only after two consecutive queries have returned the same list.
-      const isSteady = way.founders === last;
-      last = way.founders;
-      node.turnTo(isSteady ? way : { ...way, founders: '' });
+      const isSteady = plan.founders === last;
+      last = plan.founders;
+      node.setJoinPlan(isSteady ? plan : { ...plan, founders: '' });
     } catch (error) {
       const reason = messageOf(error);
       if (!signal.aborted) logger.warn?.('Cannot find other nodes yet', { reason });
@@ -43,13 +43,13 @@ export async function guide(options: GuideOptions, signal: AbortSignal): Promise
   }
 }
 
-async function wayFrom(
+async function discoverJoinPlan(
   { node, discovery, self, mayFound, expect }: GuideOptions,
   signal: AbortSignal,
-): Promise<WayIn> {
+): Promise<JoinPlan> {
   const isNew = node.database.status().clusterId === '';
   if (isNew && mayFound && expect === 0 && (await discovery.claim(self, signal)))
-    return { ...NO_WAY, isAlone: true };
+    return { ...EMPTY_JOIN_PLAN, isAlone: true };
   const { addresses, hasSelf } = await discovery.find(signal);
   const isComplete = expect > 0 && addresses.length === expect && hasSelf;
   const founders = isNew && mayFound && isComplete ? addresses.join(',') : '';

@@ -3,7 +3,7 @@ import type { ClusterId, NodeId } from '../base/ids.ts';
 import type { Logger } from '../base/logger.ts';
 import type { Hello } from '../peer/transport.ts';
 import type { Member } from '../raft/config.ts';
-import type { WayIn } from './founding.ts';
+import type { JoinPlan } from './founding.ts';
 import { decodeJoinAnswer, encodeJoin } from './join.ts';
 import { memberOf } from './member.ts';
 
@@ -17,7 +17,7 @@ const JOIN_TIMEOUT_MS = 5000;
 const REMIND_MS = 10_000;
 
 /** The node operations needed to join or bootstrap a cluster. */
-export interface EntrancePort {
+export interface JoinerPort {
   /** Returns the currently connected peers. */
   connected(): readonly Hello[];
   askToJoin(
@@ -35,16 +35,16 @@ export interface EntrancePort {
 }
 
 /** The joining node's identity, settings and dependencies. */
-export interface EntranceOptions {
+export interface JoinerOptions {
   readonly self: Member;
   /** Credentials for the join request, as `user:password`; null for none. */
   readonly joinAs: string | null;
   /** How long to keep trying to join; null for no limit. */
   readonly timeoutMs: number | null;
-  readonly way: WayIn;
+  readonly plan: JoinPlan;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly port: EntrancePort;
+  readonly port: JoinerPort;
 }
 
 /**
@@ -53,10 +53,10 @@ export interface EntranceOptions {
  * the cluster, durably, with all founders as voters. Every other node sends join requests to its
  * peers until it is accepted.
  */
-export class Entrance {
-  readonly #options: EntranceOptions;
+export class Joiner {
+  readonly #options: JoinerOptions;
   readonly #endsAt: number;
-  #way: WayIn;
+  #plan: JoinPlan;
   #timer: Timer | null = null;
   #asking = false;
   #turn = 0;
@@ -64,10 +64,10 @@ export class Entrance {
   #askAt = 0;
   #lastError = '';
 
-  constructor(options: EntranceOptions) {
+  constructor(options: JoinerOptions) {
     const now = options.clock.now();
     this.#options = options;
-    this.#way = options.way;
+    this.#plan = options.plan;
     this.#endsAt = now + (options.timeoutMs ?? Number.POSITIVE_INFINITY);
     this.#remindAt = now + REMIND_MS;
   }
@@ -77,8 +77,8 @@ export class Entrance {
   }
 
   /** Replaces the join settings. */
-  turnTo(way: WayIn): void {
-    this.#way = way;
+  setJoinPlan(plan: JoinPlan): void {
+    this.#plan = plan;
   }
 
   stop(): void {
@@ -111,7 +111,7 @@ export class Entrance {
   /** The members of a new cluster, if this node is the one to make it; else null. */
   #gathered(): readonly Member[] | null {
     const { self, port } = this.#options;
-    const { founders, isAlone } = this.#way;
+    const { founders, isAlone } = this.#plan;
     if (isAlone) return [self];
     if (founders === '') return null;
     const expect = founders.split(',').length;
@@ -158,7 +158,7 @@ export class Entrance {
 
   #remind(): void {
     const { clock, logger, port } = this.#options;
-    const { join, founders } = this.#way;
+    const { join, founders } = this.#plan;
     if (clock.now() < this.#remindAt) return;
     this.#remindAt = clock.now() + REMIND_MS;
     const peers = port.connected();

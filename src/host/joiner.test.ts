@@ -5,26 +5,26 @@ import { silentLogger } from '../base/logger.ts';
 import type { Hello } from '../peer/transport.ts';
 import { memberOf } from '../raft/testing/cluster.suite.ts';
 import { ManualClock } from '../replica/clock.suite.ts';
-import { Entrance, type EntrancePort } from './entrance.ts';
-import { wayIn } from './founding.ts';
+import { planJoin } from './founding.ts';
 import { encodeJoinAnswer } from './join.ts';
+import { Joiner, type JoinerPort } from './joiner.ts';
 
 function hello(id: string, cluster: string | null = null, founders = ''): Hello {
   return { ...memberOf(id), cluster, version: '0.1.0', entryFormat: 1, founders, recovering: [] };
 }
 
-type AskDone = Parameters<EntrancePort['askToJoin']>[3];
+type AskDone = Parameters<JoinerPort['askToJoin']>[3];
 
 function setup(self: string, options: { join: string[]; expect: number }) {
   const clock = new ManualClock();
   const peers: Hello[] = [];
   const events: string[] = [];
   const asked: { to: string; done: AskDone }[] = [];
-  const entrance = new Entrance({
+  const joiner = new Joiner({
     self: memberOf(self),
     joinAs: null,
     timeoutMs: null,
-    way: wayIn({ self: `${self}:1`, ...options }),
+    plan: planJoin({ self: `${self}:1`, ...options }),
     clock,
     logger: silentLogger,
     port: {
@@ -43,7 +43,7 @@ function setup(self: string, options: { join: string[]; expect: number }) {
       },
     },
   });
-  entrance.start();
+  joiner.start();
   return { clock, peers, events, asked };
 }
 
@@ -54,11 +54,11 @@ function founder(id: string): Hello {
   return hello(id, null, ABC);
 }
 
-test('Entrance creates a single-node cluster when no other nodes are configured', () => {
+test('Joiner creates a single-node cluster when no other nodes are configured', () => {
   assert.deepEqual(setup('a', { join: [], expect: 0 }).events, ['bootstrap a']);
 });
 
-test('Entrance bootstraps only on the lowest id, once all founders are connected', () => {
+test('Joiner bootstraps only on the lowest id, once all founders are connected', () => {
   const low = setup('a', { join: ['b:1', 'c:1'], expect: 3 });
   const high = setup('b', { join: ['a:1', 'c:1'], expect: 3 });
   low.peers.push(founder('c'));
@@ -71,7 +71,7 @@ test('Entrance bootstraps only on the lowest id, once all founders are connected
   assert.deepEqual(low.events, ['bootstrap a,b,c']);
 });
 
-test('Entrance never bootstraps when it sees a cluster that exists already', () => {
+test('Joiner never bootstraps when it sees a cluster that exists already', () => {
   const late = setup('a', { join: ['b:1'], expect: 2 });
   late.peers.push(hello('b', 'c1'));
   late.clock.advance(1000);
@@ -82,7 +82,7 @@ test('Entrance never bootstraps when it sees a cluster that exists already', () 
   assert.deepEqual(late.events, ['adopt c1 a,b']);
 });
 
-test('Entrance retries after a temporary error and stops after a permanent one', () => {
+test('Joiner retries after a temporary error and stops after a permanent one', () => {
   const { clock, peers, events, asked } = setup('z', { join: ['b:1'], expect: 0 });
   peers.push(hello('b', 'c1'));
   clock.advance(200);
@@ -95,7 +95,7 @@ test('Entrance retries after a temporary error and stops after a permanent one',
   assert.equal(asked.length, 2);
 });
 
-test('Entrance does not count peers whose founder list is different or empty', () => {
+test('Joiner does not count peers whose founder list is different or empty', () => {
   const { clock, peers, events } = setup('b', { join: ['a:1', 'b:1', 'c:1'], expect: 3 });
   peers.push(founder('c'), hello('a'), hello('d', null, 'b:1,c:1,d:1'));
   clock.advance(1000);
@@ -108,7 +108,7 @@ test('Entrance does not count peers whose founder list is different or empty', (
   assert.deepEqual(events, ['bootstrap b,c,x'], 'ids are names, addresses are what is listed');
 });
 
-test('Entrance waits while a replaced founder is still connected', () => {
+test('Joiner waits while a replaced founder is still connected', () => {
   const { clock, peers, events } = setup('a', { join: ['a:1', 'b:1', 'c:1'], expect: 3 });
   peers.push(founder('b'), { ...founder('c'), peerAddress: 'b:1' });
   clock.advance(1000);

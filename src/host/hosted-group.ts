@@ -24,7 +24,7 @@ export interface GroupPlan {
 }
 
 /** A group of this node, in memory or not. */
-export interface Resident {
+export interface HostedGroup {
   readonly plan: GroupPlan;
   readonly usage: Usage;
   staysAwake: boolean;
@@ -54,26 +54,26 @@ export interface Resident {
 }
 
 /** Whether the group has unapplied commands because its state machine is not open yet. */
-export function isBehind({ open, isUsed }: Resident): boolean {
+export function isBehind({ open, isUsed }: HostedGroup): boolean {
   const replica = open?.group.replica;
   return !isUsed && replica !== undefined && hasCommands(replica, replica.applied);
 }
 
 /** Returns the index before the first log entry. The group must be awake. */
-export function logStartOf({ open }: Resident): Index {
+export function logStartOf({ open }: HostedGroup): Index {
   return must(open, () => 'The group is not awake').group.replica.core.first - 1;
 }
 
 /** The members of a group as far as this node knows them. Those of a chain are in the catalog. */
-export function membersOf({ open, log, plan }: Resident): readonly Member[] {
+export function membersOf({ open, log, plan }: HostedGroup): readonly Member[] {
   const core = open?.group.replica.core;
   if (core !== undefined) return core.protocol === 'raft' ? core.config.members : [];
   return log === null ? plan.founders : membersIn(log);
 }
 
 /** Whether a group has a member that is not one of `members`. */
-export function hasOthers(resident: Resident, members: readonly Member[]): boolean {
-  return membersOf(resident).some((one) => !members.some((member) => isSame(one, member)));
+export function hasOthers(hosted: HostedGroup, members: readonly Member[]): boolean {
+  return membersOf(hosted).some((one) => !members.some((member) => isSame(one, member)));
 }
 
 /** The members that the newest configuration of a log names. */
