@@ -8,6 +8,7 @@ import { checkBackup } from '../command/backup.ts';
 import type { Statement, Work } from '../command/command.ts';
 import { checkWork, WORK_BYTES_MAX } from '../command/limits.ts';
 import type { TableRights } from '../command/table-rights.ts';
+import { decodePong } from '../host/pong.ts';
 import type { ClusterRequests } from '../host/requests.ts';
 import type { Transfers } from '../host/transfers.ts';
 import { ROLLBACK } from '../machine/rollback.ts';
@@ -315,13 +316,15 @@ export class ReplicatedDatabase implements GroupDatabase {
   }
 
   #measure(view: NodeView, timeoutMs: number): Promise<NodeView> {
-    const { clock, questions, self } = this.#parts;
-    if (view.id === self().id || !view.reachable) return Promise.resolve(view);
+    const { clock, questions, replica, self } = this.#parts;
+    if (view.id === self().id) return Promise.resolve({ ...view, appliedIndex: replica.applied });
+    if (!view.reachable) return Promise.resolve(view);
     const startedAt = clock.now();
     return new Promise((resolve) => {
       questions.ask({ to: view.id, topic: TOPIC.ping, body: NO_BYTES, timeoutMs }, (answer) => {
         const roundTripMs = clock.now() - startedAt;
-        if (answer.kind === 'answered') resolve({ ...view, roundTripMs });
+        if (answer.kind === 'answered')
+          resolve({ ...view, roundTripMs, ...decodePong(answer.body) });
         else resolve({ ...view, reachable: false, error: answer.reason });
       });
     });

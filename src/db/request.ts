@@ -126,6 +126,8 @@ export interface NodeView {
   readonly version: string;
   /** The round-trip time of a ping; 0 if the node is unreachable. */
   readonly roundTripMs: number;
+  /** The last entry that it has applied; missing if it was not asked or did not answer. */
+  readonly appliedIndex?: number;
   /** Why it is not reachable; empty when it is. */
   readonly error: string;
 }

@@ -1,4 +1,3 @@
-import { NO_BYTES } from '../base/bytes.ts';
 import type { QuorliteError } from '../base/errors.ts';
 import type { GroupId, NodeId } from '../base/ids.ts';
 import type { Config } from '../raft/config.ts';
@@ -9,6 +8,7 @@ import type { Absence } from './absence.ts';
 import { makeReplica, type ReplicaParts } from './make-replica.ts';
 import { Membership } from './membership.ts';
 import { isWitness, type NodePorts } from './node-ports.ts';
+import { encodePong } from './pong.ts';
 import { SnapshotTraffic } from './snapshot-traffic.ts';
 import { Transfers } from './transfers.ts';
 
@@ -92,7 +92,7 @@ export class Group {
       },
     });
     ports.calls.handle(group, TOPIC.ping, (_from, _body, answer) => {
-      answer(null, NO_BYTES);
+      answer(null, encodePong(replica.applied));
     });
     this.transfers = new Transfers({ replica, calls: ports.calls, clock });
     const { core } = replica;

@@ -1,0 +1,11 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { decodePong, encodePong } from './pong.ts';
+
+test('decodePong() reads the golden bytes, and the empty answer of an older node', () => {
+  const golden = Uint8Array.of(9, 2, 1, 0, 0, 0, 0, 0, 0).subarray(1);
+  assert.deepEqual(encodePong(258), golden);
+  assert.deepEqual(decodePong(golden), { appliedIndex: 258 });
+  assert.deepEqual(decodePong(new Uint8Array()), {});
+});
