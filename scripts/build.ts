@@ -12,4 +12,5 @@ const { status } = spawnSync(process.execPath, [tsc, '-p', 'tsconfig.build.json'
   cwd: ROOT,
   stdio: 'inherit',
 });
+await import('./build-console.ts');
 process.exitCode = status ?? 1;

@@ -23,6 +23,7 @@ const CHECK: readonly Step[] = [
   { name: 'lint', args: OXLINT },
   { name: 'types', args: [TSC, '-p', 'tsconfig.json'] },
   { name: 'pure', args: [TSC, '-p', 'tsconfig.pure.json'] },
+  { name: 'console', args: [TSC, '-p', 'console'] },
   { name: 'tidy', args: ['scripts/tidy.ts'] },
   { name: 'units', args: ['scripts/test.ts', 'src', 'sim', 'scripts'] },
 ];

@@ -18,6 +18,7 @@ const LONGEST: readonly string[] = [
   'test/fault/full-disk.test.ts',
   'test/fault/partition.test.ts',
   'test/fault/kill.test.ts',
+  'test/console/browser.test.ts',
   'test/sidecar/kill.test.ts',
   'test/sidecar/marmot.test.ts',
   'test/fault/load.test.ts',

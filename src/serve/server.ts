@@ -19,6 +19,7 @@ import { BodyBudget, UNCOUNTED_BYTES } from './http/body-budget.ts';
 import { BodyReader } from './http/body.ts';
 import { answerClientError, endWith } from './http/client-error.ts';
 import { clusterRoutes, type ServerStatus } from './http/cluster-routes.ts';
+import { consoleRoutes } from './http/console-routes.ts';
 import { DataRoutes } from './http/data-routes.ts';
 import { databaseRoutes } from './http/database-routes.ts';
 import { refuse } from './http/error.ts';
@@ -140,6 +141,7 @@ export class HttpServer {
       ...hranaRoutes({ answers, inFlight, version }),
       ...monitoringRoutes(answers, this.#monitoring),
       ...profileRoutes(answers),
+      ...consoleRoutes({ answers, databases, asksUsers }),
       ...otherRoutes(answers),
     });
     this.#router = new Router({ routes: this.routes, databases, gate, answers, logger, measures });
@@ -336,6 +338,7 @@ export class HttpServer {
       key: key === undefined ? null : String(key),
       namespace: namespaceIn(request),
       lastEventId: String(headers['last-event-id'] ?? ''),
+      acceptEncoding: headers['accept-encoding'] ?? '',
       trace: traceIn(request),
       response: new NodeAnswer(response, this.#turns),
       readBody: (then) => {

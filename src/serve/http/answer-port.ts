@@ -11,6 +11,8 @@ export interface AnswerPort {
   readonly statusCode: number;
   /** Marks the response as an error for metrics, because some errors have status 200. */
   isError?: boolean;
+  /** Leaves out `WWW-Authenticate`, which makes a browser open its own sign-in dialog. */
+  omitsChallenge?: boolean;
   /** `fields` is a flat list of alternating header names and values. */
   writeHead(status: number, fields: string[]): unknown;
   /** Writes a chunk of the body. Strings must be ASCII. Chunks are buffered until `uncork`. */

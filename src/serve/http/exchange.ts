@@ -37,6 +37,8 @@ export interface Exchange {
   readonly namespace: string;
   /** The `Last-Event-ID` header, sent to resume an event stream, or empty if absent. */
   readonly lastEventId: string;
+  /** The header `Accept-Encoding`; not read on frequent routes. */
+  readonly acceptEncoding?: string;
   /** The request's trace context, or null. */
   readonly trace: TraceFields | null;
   /** Reads the whole body and calls `then` exactly once, possibly synchronously. */

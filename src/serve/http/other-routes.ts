@@ -32,7 +32,9 @@ This is its HTTP API, which is rqlite's and libSQL's:
 /** The landing page, and minor routes that exist for compatibility with rqlite. */
 export function otherRoutes(answers: Answers): Readonly<Record<string, Route>> {
   const landing: Handler = ({ response }) => {
-    answers.text(response, 200, LANDING);
+    // Browsers follow the redirect, as with rqlite; curl prints the text.
+    const fields = { contentType: 'text/plain; charset=utf-8', location: '/console/' };
+    answers.pieces(response, 302, fields, [LANDING]);
   };
   // rqlite rewrites statements before replicating them. quorlite does not, so it echoes them.
   const sql: Handler = async (exchange) => {

@@ -33,6 +33,8 @@ export interface HeadFields {
   readonly index?: number;
   readonly noSniff?: boolean;
   readonly retryAfterSeconds?: number;
+  /** Further headers: names and values in turn. */
+  readonly more?: readonly string[];
 }
 
 /** Settings that apply to all responses. */
@@ -83,7 +85,7 @@ export class Answers {
     this.#open = [...common, allowHeaders, 'Content-Type'];
     common.push(allowHeaders, 'Content-Type, Authorization');
     common.push('Access-Control-Allow-Credentials', 'true');
-    this.#closed = [...common, 'WWW-Authenticate', 'Basic realm="rqlite"'];
+    this.#closed = common;
     this.#asksUsers = options.asksUsers;
     this.#untaken = new UntakenAnswers(options.untakenBytesMax);
     this.#measures = options.measures;
@@ -261,7 +263,11 @@ export class Answers {
     status: number,
     fields: HeadFields | Omit<HeadFields, 'contentLength'>,
   ): void {
-    const head = [...(this.#asksUsers() ? this.#closed : this.#open)];
+    const asksUsers = this.#asksUsers();
+    const head = [...(asksUsers ? this.#closed : this.#open)];
+    if (asksUsers && response.omitsChallenge !== true)
+      head.push('WWW-Authenticate', 'Basic realm="rqlite"');
+    if (fields.more !== undefined) head.push(...fields.more);
     if (status >= 400 || fields.error !== undefined) {
       response.isError = true;
       this.#measures.countError(status, fields.error ?? '');

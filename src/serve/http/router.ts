@@ -62,6 +62,8 @@ export class Router {
     const { target, namespace } = namespaceOf(exchange);
     const route = this.find(decodePath(target.path));
     const { response } = exchange;
+    // The gate can refuse a request before its parameters are parsed.
+    if (/(?:^|&)no_challenge(?:[=&]|$)/.test(target.query)) response.omitsChallenge = true;
     const go = (access: Access): void => {
       this.#admit(exchange, { access, route, target, namespace, since });
     };

@@ -1,0 +1,65 @@
+import type { Permission } from '../../src/access/permission.ts';
+import type { ChainView, Protocol } from '../../src/base/chain-policy.ts';
+import { fetchJson } from './http.ts';
+
+/** A database that the user can see. The optional fields need the permission `status`. */
+export interface Database {
+  readonly name: string;
+  readonly permissions: readonly Permission[];
+  readonly protocol?: Protocol;
+  readonly changes?: boolean;
+  readonly shardLeader?: string;
+  readonly chain?: ChainView;
+}
+
+/** The response of `/console/session`. */
+export interface Session {
+  readonly asksUsers: boolean;
+  readonly permissions: readonly Permission[];
+  readonly databases: readonly Database[];
+}
+
+/** An element of `/console/nodes`. */
+export interface Member {
+  readonly id: string;
+  readonly api_addr?: string;
+  readonly version: string;
+  readonly voter: boolean;
+  readonly leader: boolean;
+  readonly reachable: boolean;
+  /** The round trip in seconds. */
+  readonly time?: number;
+  readonly applied_index?: number;
+}
+
+/** The parts of `/status` that the console shows. */
+export interface Status {
+  readonly quorlite: { readonly disk_low: boolean };
+  readonly store: {
+    readonly node_id: string;
+    readonly leader: { readonly node_id: string };
+    readonly raft: Readonly<Record<'term' | 'commit_index', number>>;
+    readonly sqlite3: { readonly db_size: number };
+  };
+  readonly sidecar?: {
+    readonly state: string;
+    readonly error: string;
+    readonly applied: readonly number[];
+    readonly stopped: Readonly<Record<string, string>>;
+    readonly pending_rows: number;
+    readonly lag_ms: number;
+    readonly conflicts: number;
+  };
+}
+
+/** All nodes, as this node reaches them. */
+export async function fetchMembers(signal: AbortSignal): Promise<readonly Member[]> {
+  const query = { timeout: '1s' };
+  const { nodes } = await fetchJson<{ nodes: Member[] }>('/console/nodes', { query, signal });
+  return nodes.sort((left, right) => left.id.localeCompare(right.id, 'en', { numeric: true }));
+}
+
+/** Changes some settings of a database. */
+export async function configure(name: string, body: object): Promise<void> {
+  await fetchJson(`/databases/${encodeURIComponent(name)}/settings`, { method: 'POST', body });
+}

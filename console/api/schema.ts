@@ -1,0 +1,38 @@
+import { ApiError } from './http.ts';
+import { select, textOf } from './sql.ts';
+
+/** A table, view, index or trigger. */
+export type SchemaObject = Readonly<Record<'type' | 'name' | 'table' | 'sql', string>>;
+
+const OWN = "s.sql IS NOT NULL AND s.name NOT GLOB 'sqlite_*'";
+
+/** The objects of a database, by name. @throws {ApiError} */
+export async function fetchSchema(
+  db: string,
+  signal: AbortSignal,
+): Promise<readonly SchemaObject[]> {
+  const sql = `SELECT type, name, tbl_name, sql FROM sqlite_schema s WHERE ${OWN} ORDER BY name`;
+  const { rows } = await select(db, sql, signal).catch((cause: unknown) => {
+    if (!(cause instanceof ApiError) || cause.code !== 'sql') throw cause;
+    const hint = 'Reading the schema needs the permission query for the whole database.';
+    throw new ApiError('sql', `${cause.message}. ${hint}`);
+  });
+  return rows.map((row) => {
+    const [type = '', name = '', table = '', sql = ''] = row.map(textOf);
+    return { type, name, table, sql };
+  });
+}
+
+/** Column names by table, for completion. Views have none: a broken one would fail the query. */
+export async function fetchNames(
+  db: string,
+  signal: AbortSignal,
+): Promise<Record<string, string[]>> {
+  const sql = `SELECT s.name, iif(s.type = 'view', '[]',
+    (SELECT json_group_array(name) FROM pragma_table_info(s.name)))
+    FROM sqlite_schema s WHERE s.type IN ('table', 'view') AND ${OWN}`;
+  const rows = (await select(db, sql, signal)).rows.map((row) => row.map(textOf));
+  return Object.fromEntries(
+    rows.map(([name = '', columns = '[]']) => [name, JSON.parse(columns) as string[]]),
+  );
+}

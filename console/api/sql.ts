@@ -1,0 +1,88 @@
+/** SQL goes over Hrana, whose values carry their type and all digits of an integer. */
+
+import { ApiError, fetchJson } from './http.ts';
+import { isRead } from './statements.ts';
+
+/** A value of SQLite. */
+export type Value =
+  | { readonly type: 'null' }
+  | { readonly type: 'integer' | 'text'; readonly value: string }
+  | { readonly type: 'float'; readonly value: number }
+  | { readonly type: 'blob'; readonly base64: string };
+
+/** The result of one statement. */
+export interface Result {
+  readonly cols: readonly { readonly name: string }[];
+  readonly rows: readonly (readonly Value[])[];
+  readonly affected_row_count: number;
+}
+
+/** The results of a script up to its first error. */
+export interface Outcome {
+  readonly results: readonly Result[];
+  readonly error: string | null;
+  /** The script left a transaction open. */
+  readonly isRolledBack: boolean;
+}
+
+interface Reply {
+  readonly error?: Error;
+  readonly response?: {
+    readonly is_autocommit?: boolean;
+    readonly result?: { step_results: (Result | null)[]; step_errors: (Error | null)[] };
+  };
+}
+
+/** Runs statements in one request, and stops at the first error. @throws {ApiError} */
+export async function runScript(
+  db: string,
+  statements: readonly string[],
+  signal: AbortSignal,
+): Promise<Outcome> {
+  const steps = statements.map((sql, at) => ({
+    stmt: { sql },
+    condition: at === 0 ? null : { type: 'ok', step: at - 1 },
+  }));
+  const requests = [
+    { type: 'batch', batch: { steps } },
+    { type: 'get_autocommit' },
+    { type: 'close' },
+  ];
+  const onlyReads = statements.every(isRead);
+  // A browser resends a request by itself when a reused connection breaks.
+  const key = crypto.getRandomValues(new Uint32Array(4)).join('-');
+  const { results } = await fetchJson<{ results: Reply[] }>('/v3/pipeline', {
+    method: 'POST',
+    query: { db },
+    headers: onlyReads ? {} : { 'Idempotency-Key': key },
+    body: { requests },
+    signal,
+    onlyReads,
+  });
+  const [batch, state] = results;
+  const result = batch?.response?.result;
+  if (result === undefined) throw new ApiError('sql', batch?.error?.message ?? 'No result');
+  return {
+    results: result.step_results.filter((one) => one !== null),
+    error: result.step_errors.find((one) => one !== null)?.message ?? null,
+    isRolledBack: state?.response?.is_autocommit === false,
+  };
+}
+
+/** The result of one read. @throws {ApiError} also for an error of the statement */
+export async function select(db: string, sql: string, signal: AbortSignal): Promise<Result> {
+  const { results, error } = await runScript(db, [sql], signal);
+  if (results[0] === undefined) throw new ApiError('sql', error ?? 'No result');
+  return results[0];
+}
+
+/** A value as exact text; a blob as an SQL literal. */
+export function textOf(value: Value): string {
+  if (value.type === 'null') return 'NULL';
+  if (value.type === 'float') return String(value.value).replace(/^-?\d+$/, '$&.0');
+  if (value.type !== 'blob') return value.value;
+  const hex = Array.from(atob(value.base64), (byte) =>
+    byte.charCodeAt(0).toString(16).padStart(2, '0'),
+  );
+  return `x'${hex.join('')}'`;
+}

@@ -1,0 +1,52 @@
+import type { FunctionComponent } from 'preact';
+import { useLayoutEffect, useState } from 'preact/hooks';
+
+import type { Permission } from '../src/access/permission.ts';
+import { Changes } from './pages/changes.tsx';
+import { Databases } from './pages/databases.tsx';
+import { Overview } from './pages/overview.tsx';
+import { Replication } from './pages/replication.tsx';
+import { Schema } from './pages/schema.tsx';
+import { Sql } from './pages/sql.tsx';
+import { Users } from './pages/users.tsx';
+import type { PageProps } from './state.ts';
+
+/** A page. One that needs `query` is about the selected database. */
+export interface Page {
+  readonly path: string;
+  readonly title: string;
+  readonly needs: Permission | null;
+  readonly View: FunctionComponent<PageProps>;
+}
+
+/** In the order of the menu and of their shortcuts. */
+export const PAGES: readonly [Page, Page, ...Page[]] = [
+  { path: 'overview', title: 'Overview', needs: 'status', View: Overview },
+  { path: 'sql', title: 'SQL', needs: 'query', View: Sql },
+  { path: 'schema', title: 'Schema', needs: 'query', View: Schema },
+  { path: 'databases', title: 'Databases', needs: null, View: Databases },
+  { path: 'changes', title: 'Changes', needs: 'query', View: Changes },
+  { path: 'replication', title: 'Chains and shards', needs: 'status', View: Replication },
+  { path: 'users', title: 'Users', needs: 'users', View: Users },
+];
+
+/** The parts of `#/PAGE/DATABASE`. Digits switch pages, and Escape leaves a field. */
+export function useRoute(): readonly string[] {
+  const [hash, setHash] = useState(location.hash);
+  useLayoutEffect(() => {
+    const stop = new AbortController();
+    addEventListener('hashchange', () => setHash(location.hash), { signal: stop.signal });
+    addEventListener('keydown', onKey, { signal: stop.signal });
+    return () => stop.abort();
+  }, []);
+  // Unlike decodeURIComponent, this does not throw on a malformed escape.
+  return (new URLSearchParams(`route=${hash}`).get('route') ?? '').split('/').slice(1);
+}
+
+function onKey(event: KeyboardEvent): void {
+  if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey) return;
+  if (document.querySelector('dialog[open]') !== null) return;
+  if (event.key === 'Escape') document.querySelector('main')?.focus();
+  if ((event.target as Element).matches('input, select, .editor')) return;
+  document.querySelectorAll<HTMLElement>('nav a')[Number(event.key) - 1]?.click();
+}

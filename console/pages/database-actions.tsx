@@ -1,0 +1,158 @@
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+
+import { ApiError, download, fetchJson, upload } from '../api/http.ts';
+import { Dialog, field, TypeToConfirm } from '../ui/dialog.tsx';
+import { formatBytes } from '../ui/format.ts';
+
+/** A dialog about the database `name`. */
+export interface ActionProps {
+  readonly name: string;
+  readonly onDone: (message: string) => void;
+  readonly onClose: () => void;
+}
+
+/** The browser has begun to save a download by then. */
+const SAVE_MS = 60_000;
+
+/** Creates an empty database. */
+export function Create({ onDone, onClose }: ActionProps): JSX.Element {
+  const submit = async (form: FormData, signal: AbortSignal): Promise<void> => {
+    const name = field(form, 'name');
+    const body = { protocol: field(form, 'protocol'), changes: form.has('changes') };
+    await fetchJson(`/databases/${encodeURIComponent(name)}/create`, {
+      method: 'POST',
+      body,
+      signal,
+    });
+    onDone(`Created ${name}.`);
+  };
+  return (
+    <Dialog title="New database" action="Create" onSubmit={submit} onClose={onClose}>
+      <label>
+        Name
+        <input name="name" required autocomplete="off" autocapitalize="off" />
+      </label>
+      <label>
+        Replication
+        <select name="protocol">
+          <option value="raft">Raft: a majority stores each write</option>
+          <option value="chain">Chain: strong reads on every member</option>
+        </select>
+      </label>
+      <label class="row">
+        <input type="checkbox" name="changes" />
+        Record changes
+      </label>
+    </Dialog>
+  );
+}
+
+/** Copies a database under a new name. */
+export function Fork({ name, onDone, onClose }: ActionProps): JSX.Element {
+  const submit = async (form: FormData, signal: AbortSignal): Promise<void> => {
+    const to = field(form, 'to');
+    await fetchJson(`/databases/${name}/fork`, { method: 'POST', query: { to }, signal });
+    onDone(`Forked ${name} to ${to}.`);
+  };
+  return (
+    <Dialog title={`Fork ${name}`} action="Fork" onSubmit={submit} onClose={onClose}>
+      <p>The fork is an independent database with the current content and settings.</p>
+      <label>
+        Name of the fork
+        <input name="to" required autocomplete="off" autocapitalize="off" />
+      </label>
+    </Dialog>
+  );
+}
+
+/** Drops a database. */
+export function Drop({ name, onDone, onClose }: ActionProps): JSX.Element {
+  const submit = async (_form: FormData, signal: AbortSignal): Promise<void> => {
+    await fetchJson(`/databases/${name}`, { method: 'DELETE', signal });
+    onDone(`Dropped ${name}.`);
+  };
+  return (
+    <Dialog title={`Drop ${name}?`} action="Drop" isDangerous onSubmit={submit} onClose={onClose}>
+      <p>This deletes all of its data on every node. It cannot be undone.</p>
+      <TypeToConfirm name={name} />
+    </Dialog>
+  );
+}
+
+/** Uploads a SQLite file or a script. */
+export function Load({ name, onDone, onClose }: ActionProps): JSX.Element {
+  const [share, setShare] = useState<number | null>(null);
+  const submit = async (form: FormData, signal: AbortSignal): Promise<void> => {
+    const body = form.get('file') as File;
+    const call = { method: 'POST', query: { db: name }, body, signal } as const;
+    const text = await upload('/db/load', call, (bytes) => setShare(bytes / body.size)).finally(
+      () => setShare(null),
+    );
+    const error = (JSON.parse(text) as { results: { error?: string }[] }).results[0]?.error;
+    if (error !== undefined)
+      throw new ApiError('sql', `${error}. Earlier statements may have been applied.`);
+    onDone(`Loaded ${body.name} into ${name}.`);
+  };
+  return (
+    <Dialog
+      title={`Load into ${name}`}
+      action="Load"
+      isDangerous
+      onSubmit={submit}
+      onClose={onClose}
+    >
+      <p>A SQLite file replaces all data. An SQL script runs on the current data.</p>
+      <label>
+        File
+        <input type="file" name="file" required />
+      </label>
+      <TypeToConfirm name={name} />
+      {share !== null && (
+        <label>
+          {share < 1 ? `${Math.floor(share * 100)}% sent` : 'Checking and replicating…'}
+          <progress value={share} />
+        </label>
+      )}
+    </Dialog>
+  );
+}
+
+/** Downloads a backup, and saves it only if it is complete. */
+export function Backup({ name, onDone, onClose }: ActionProps): JSX.Element {
+  const [bytes, setBytes] = useState<number | null>(null);
+  const submit = async (form: FormData, signal: AbortSignal): Promise<void> => {
+    const fmt = field(form, 'fmt');
+    setBytes(0);
+    const blob = await download(
+      '/db/backup',
+      { query: { db: name, fmt }, signal },
+      setBytes,
+    ).finally(() => setBytes(null));
+    const link = document.createElement('a');
+    const day = new Date().toISOString().slice(0, 10);
+    link.download = `${name}-${day}.${fmt === 'sql' ? 'sql' : 'db'}`;
+    link.href = URL.createObjectURL(blob);
+    link.click();
+    setTimeout(() => URL.revokeObjectURL(link.href), SAVE_MS);
+    onDone(`Downloaded ${link.download} (${formatBytes(blob.size)}).`);
+  };
+  return (
+    <Dialog title={`Back up ${name}`} action="Download" onSubmit={submit} onClose={onClose}>
+      <p>The backup is a consistent snapshot. Writes continue meanwhile.</p>
+      <label>
+        Format
+        <select name="fmt">
+          <option value="binary">SQLite file</option>
+          <option value="sql">SQL script</option>
+        </select>
+      </label>
+      {bytes !== null && (
+        <label>
+          {formatBytes(bytes)} received
+          <progress />
+        </label>
+      )}
+    </Dialog>
+  );
+}

@@ -1,0 +1,100 @@
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+
+import type { Permission } from '../../src/access/permission.ts';
+import type { PageProps } from '../state.ts';
+import { formatBytes, formatCount } from '../ui/format.ts';
+import { Card, Empty, Table } from '../ui/parts.tsx';
+import { type ActionProps, Backup, Create, Drop, Fork, Load } from './database-actions.tsx';
+
+type Action = (props: ActionProps) => JSX.Element;
+
+const ACTIONS: readonly (readonly [string, Permission, Action])[] = [
+  ['Back up', 'backup', Backup],
+  ['Load', 'load', Load],
+  ['Fork', 'databases', Fork],
+  ['Drop', 'databases', Drop],
+];
+
+/** A cluster can have thousands of databases; the filter finds the rest. */
+const SHOWN_MAX = 100;
+
+/** The databases, and the actions that the user may take on them. */
+export function Databases({ session, cluster, refresh }: PageProps): JSX.Element {
+  const [opened, setOpened] = useState<{ View: Action; name: string } | null>(null);
+  const [filter, setFilter] = useState('');
+  const [done, setDone] = useState('');
+  const guard = (needed: Permission, more: readonly Permission[] = []): object =>
+    [...session.permissions, ...more].includes(needed)
+      ? {}
+      : { disabled: true, title: `Needs the permission ${needed}` };
+  const open = (View: Action, name: string): void => {
+    setDone('');
+    setOpened({ View, name });
+  };
+  const onClose = (): void => {
+    setOpened(null);
+    refresh();
+  };
+  const found = session.databases
+    .filter(({ name }) => name.includes(filter))
+    .sort((left, right) => left.name.localeCompare(right.name));
+  const rows = found.slice(0, SHOWN_MAX).map(({ name, protocol, changes, permissions }) => [
+    <a href={`#/schema/${name}`}>{name}</a>,
+    protocol === undefined ? '–' : <span class="badge">{protocol}</span>,
+    cluster === null
+      ? '–'
+      : sizeOf(cluster.scrape.values.get(`quorlite_database_bytes{database="${name}"}`)),
+    changes === undefined ? '–' : changes ? 'Recorded' : 'Off',
+    <div class="row end">
+      {ACTIONS.map(([label, needed, View]) => (
+        <button
+          disabled={View === Drop && name === 'main'}
+          {...guard(needed, permissions)}
+          onClick={() => open(View, name)}
+        >
+          {label}
+        </button>
+      ))}
+    </div>,
+  ]);
+  const tools = (
+    <>
+      <input
+        type="search"
+        placeholder="Filter"
+        aria-label="Filter"
+        onInput={(event) => setFilter(event.currentTarget.value)}
+      />
+      <button class="primary" {...guard('databases')} onClick={() => open(Create, '')}>
+        New database
+      </button>
+    </>
+  );
+  return (
+    <>
+      {done !== '' && (
+        <div class="notice good" role="status">
+          {done}
+        </div>
+      )}
+      <Card title={formatCount(found.length, 'database')} aside={tools}>
+        {rows.length === 0 ? (
+          <Empty title="No database to show" />
+        ) : (
+          <Table head={['Name', 'Replication', 'Size', 'Changes', '']} rows={rows} />
+        )}
+        {found.length > SHOWN_MAX && (
+          <footer>Only the first {SHOWN_MAX} are shown. Use the filter.</footer>
+        )}
+      </Card>
+      {opened !== null && <opened.View name={opened.name} onDone={setDone} onClose={onClose} />}
+    </>
+  );
+}
+
+function sizeOf(bytes: number | undefined): JSX.Element {
+  return (
+    <span title="Known only while the database is in use on this node">{formatBytes(bytes)}</span>
+  );
+}

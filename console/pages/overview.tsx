@@ -1,0 +1,95 @@
+import type { ComponentChildren, JSX } from 'preact';
+
+import type { Member } from '../api/cluster.ts';
+import type { Cluster, PageProps } from '../state.ts';
+import { formatBytes, formatCount, formatNumber } from '../ui/format.ts';
+import { Await, Card, Stat, Table } from '../ui/parts.tsx';
+import type { PlotProps } from '../ui/plot.tsx';
+import { useLoad } from '../ui/use-load.ts';
+
+/** The nodes of the cluster, and the load on this one. */
+export function Overview({ cluster, session }: PageProps): JSX.Element | null {
+  if (cluster === null) return null;
+  const { members, points, scrape } = cluster;
+  const { node_id: self, leader, raft, sqlite3 } = cluster.status.store;
+  const majority = Math.floor(members.filter(({ voter }) => voter).length / 2) + 1;
+  return (
+    <>
+      <div class="stats">
+        <Stat
+          title="Nodes reachable"
+          value={`${members.filter(({ reachable }) => reachable).length} of ${members.length}`}
+        >
+          Writes need {formatCount(majority, 'voter')}
+        </Stat>
+        <Stat title="Leader" value={leader.node_id || 'None'}>
+          Term {raft.term}, entry {formatNumber(raft.commit_index)}
+        </Stat>
+        <Stat title="Databases" value={formatNumber(session.databases.length)}>
+          {formatBytes(sqlite3.db_size)} in main
+        </Stat>
+        <Stat title="Free disk" value={formatBytes(scrape.values.get('quorlite_disk_free_bytes'))}>
+          On {self}
+        </Stat>
+      </div>
+      <div class="halves">
+        <Card title="Throughput" aside={`Per second on ${self}`}>
+          <Plot
+            points={points}
+            lines={[
+              ['requests', 'SQL requests'],
+              ['executions', 'Executed here'],
+            ]}
+          />
+        </Card>
+        <Card title="Latency" aside={`Milliseconds on ${self}`}>
+          <Plot
+            points={points}
+            lines={[
+              ['medianMs', 'Median'],
+              ['p99Ms', '99th percentile'],
+            ]}
+          />
+        </Card>
+      </div>
+      <Card title="Nodes" aside="Role and lag for the database main">
+        <Table
+          head={['Node', 'State', 'Role', 'Lag in entries', 'Round trip', 'Version', 'Address']}
+          rows={members.map((member) => rowOf(member, cluster))}
+        />
+      </Card>
+    </>
+  );
+}
+
+/** Other pages do not load uPlot. */
+function Plot(props: PlotProps): JSX.Element {
+  const module = useLoad(() => import('../ui/plot.tsx'));
+  return <Await loaded={module}>{(loaded) => <loaded.Plot {...props} />}</Await>;
+}
+
+function rowOf(member: Member, { members, status, scrape }: Cluster): ComponentChildren[] {
+  const { id, reachable, leader, voter, time, api_addr: url } = member;
+  const isSelf = id === status.store.node_id;
+  const newest = Math.max(...members.map((one) => one.applied_index ?? 0));
+  // Only the leader knows the lag of a node that does not answer.
+  const lag =
+    member.applied_index !== undefined
+      ? newest - member.applied_index
+      : scrape.values.get(`quorlite_replication_lag_entries{database="main",member="${id}"}`);
+  return [
+    <span>
+      {id} {isSelf && <span class="muted">this node</span>}
+    </span>,
+    reachable ? (
+      <span class="badge good">Reachable</span>
+    ) : (
+      <span class="badge bad">Unreachable</span>
+    ),
+    leader ? <span class="badge accent">Leader</span> : voter ? 'Follower' : 'Non-voter',
+    lag === undefined ? '–' : formatNumber(lag),
+    time === undefined ? '–' : `${formatNumber(time * 1000)} ms`,
+    member.version || '–',
+    url === undefined ? '–' : <a href={`${url}/console/`}>{url.replace(/^\w+:\/\//, '')}</a>,
+  ];
+}

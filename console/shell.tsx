@@ -1,0 +1,168 @@
+import type { ComponentChildren, JSX } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+
+import logo from './logo.svg';
+import { PAGES, useRoute } from './navigation.ts';
+import type { Cluster, State } from './state.ts';
+import { Empty, Notice } from './ui/parts.tsx';
+
+/** The frame around all pages. */
+export interface ShellProps {
+  readonly state: State;
+  /** Why the last poll failed. */
+  readonly error: Error | null;
+  readonly refresh: () => void;
+  readonly account: ComponentChildren;
+}
+
+const THEMES = ['auto', 'light', 'dark'];
+
+// The sign-in page has the stored theme, too.
+document.documentElement.dataset['theme'] = storage()?.getItem('theme') ?? 'auto';
+
+/** The menu, warnings about the cluster, and the current page if the user may see it. */
+export function Shell({ state, error, refresh, account }: ShellProps): JSX.Element {
+  const { session, cluster } = state;
+  const names = session.databases.map(({ name }) => name).sort();
+  const [path, named] = useRoute();
+  const db = named || (names.includes('main') ? 'main' : (names[0] ?? 'main'));
+  const page = PAGES.find((one) => one.path === path) ?? PAGES[cluster === null ? 1 : 0];
+  const { title, needs, View } = page;
+  const granted = [
+    ...session.permissions,
+    ...(session.databases.find(({ name }) => name === db)?.permissions ?? []),
+  ];
+  useEffect(() => {
+    document.title = `${title} · quorlite`;
+  }, [title]);
+  return (
+    <div class="shell">
+      <aside>
+        <div class="brand">
+          <img src={logo} alt="" />
+          quorlite{cluster && <span class="badge">{cluster.status.store.node_id}</span>}
+        </div>
+        <nav>
+          {PAGES.map((one, at) => (
+            <a href={`#/${one.path}/${db}`} aria-current={one === page && 'page'}>
+              {one.title}
+              <kbd aria-hidden="true">{at + 1}</kbd>
+            </a>
+          ))}
+        </nav>
+        <div class="account">
+          <Theme />
+          {account}
+        </div>
+      </aside>
+      <main class="stack" tabIndex={-1}>
+        <header class="row between">
+          <h1>{title}</h1>
+          {needs === 'query' && (
+            <label class="row muted">
+              Database
+              <select
+                value={db}
+                onChange={(event) => location.assign(`#/${page.path}/${event.currentTarget.value}`)}
+              >
+                {[...new Set([...names, db])].map((name) => (
+                  <option key={name}>{name}</option>
+                ))}
+              </select>
+            </label>
+          )}
+        </header>
+        {error === null ? (
+          cluster && <Health cluster={cluster} />
+        ) : (
+          <Lost error={error} cluster={cluster} />
+        )}
+        <div class={error === null || needs !== 'status' ? 'stack' : 'stack stale'}>
+          {needs === null || granted.includes(needs) ? (
+            <View key={db} {...state} db={db} refresh={refresh} />
+          ) : (
+            <div class="card">
+              <Empty title="You do not have access to this page">
+                It needs the permission <code>{needs}</code>
+                {needs === 'query' && ` for ${db}`}. Ask an administrator, or sign in as another
+                user.
+              </Empty>
+            </div>
+          )}
+        </div>
+      </main>
+    </div>
+  );
+}
+
+function Health({
+  cluster: { members, status },
+}: {
+  readonly cluster: Cluster;
+}): JSX.Element | null {
+  const down = members.filter(({ reachable }) => !reachable).map(({ id }) => id);
+  const missing =
+    down.length === 0 ? '' : `${down.join(', ')} ${down.length === 1 ? 'is' : 'are'} unreachable.`;
+  if (!members.some(({ leader, reachable }) => leader && reachable))
+    return (
+      <Notice tone="bad" title="This node has no leader">
+        {missing} Writes wait until a majority of the voters has elected one.
+      </Notice>
+    );
+  if (status.quorlite.disk_low)
+    return (
+      <Notice tone="bad" title="The disk of this node is full">
+        Free some space. {missing}
+      </Notice>
+    );
+  return missing === '' ? null : (
+    <Notice tone="warn" title={missing}>
+      The cluster keeps working while a majority of its voters is connected.
+    </Notice>
+  );
+}
+
+function Lost({
+  error,
+  cluster,
+}: {
+  readonly error: Error;
+  readonly cluster: Cluster | null;
+}): JSX.Element {
+  const others = cluster?.members.filter(
+    ({ id, reachable, api_addr }) => reachable && api_addr && id !== cluster.status.store.node_id,
+  );
+  return (
+    <Notice tone="bad" title="The connection to this node is lost">
+      <p class="sentence">{error.message}</p>
+      <p>This page shows the last known state and keeps retrying.</p>
+      <p class="row">
+        {others?.map(({ id, api_addr = '' }) => (
+          <a href={`${api_addr}/console/${location.hash}`}>Open the console of {id}</a>
+        ))}
+      </p>
+    </Notice>
+  );
+}
+
+function Theme(): JSX.Element {
+  const [theme, setTheme] = useState(() => storage()?.getItem('theme') ?? 'auto');
+  useEffect(() => {
+    document.documentElement.dataset['theme'] = theme;
+    storage()?.setItem('theme', theme);
+  }, [theme]);
+  return (
+    <button onClick={() => setTheme(THEMES[THEMES.indexOf(theme) + 1] ?? 'auto')}>
+      Theme: {theme}
+    </button>
+  );
+}
+
+/** Null if the browser blocks site data. */
+function storage(): Storage | null {
+  try {
+    return localStorage;
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,53 @@
+import { useRef } from 'preact/hooks';
+
+import { fetchMembers, type Member, type Session, type Status } from './api/cluster.ts';
+import { fetchJson, fetchText } from './api/http.ts';
+import { parseMetrics, type Point, pointBetween, type Scrape } from './api/metrics.ts';
+import { type Loaded, useLoad } from './ui/use-load.ts';
+
+/** The cluster as this node sees it. */
+export interface Cluster {
+  readonly status: Status;
+  readonly members: readonly Member[];
+  readonly scrape: Scrape;
+  readonly points: readonly Point[];
+}
+
+/** What the console polls. */
+export interface State {
+  readonly session: Session;
+  /** Null without the permission `status`. */
+  readonly cluster: Cluster | null;
+}
+
+/** What every page gets. */
+export interface PageProps extends State {
+  /** The selected database. */
+  readonly db: string;
+  /** Polls at once, after a change. */
+  readonly refresh: () => void;
+}
+
+/** The plots cover five minutes. */
+const HISTORY_SECONDS = 300;
+
+/** Polls the node, and keeps the history for the plots. */
+export function usePolledState(): Loaded<State> {
+  const last = useRef<Cluster | null>(null);
+  return useLoad(async (signal) => {
+    const session = await fetchJson<Session>('/console/session', { signal });
+    if (!session.permissions.includes('status')) return { session, cluster: null };
+    const [status, members, scrape] = await Promise.all([
+      fetchJson<Status>('/status', { signal }),
+      fetchMembers(signal),
+      fetchText('/metrics', { signal }).then((text) => parseMetrics(text, Date.now() / 1000)),
+    ]);
+    const all =
+      last.current === null
+        ? []
+        : [...last.current.points, pointBetween(last.current.scrape, scrape)];
+    const points = all.filter(({ seconds }) => seconds > scrape.seconds - HISTORY_SECONDS);
+    last.current = { status, members, scrape, points };
+    return { session, cluster: last.current };
+  }, 'poll');
+}

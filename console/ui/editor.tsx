@@ -1,0 +1,104 @@
+/** CodeMirror is the largest part of the console, so only the SQL page loads this module. */
+
+import { acceptCompletion, autocompletion, closeCompletion } from '@codemirror/autocomplete';
+import { defaultKeymap, history, historyKeymap } from '@codemirror/commands';
+import { sql, SQLite } from '@codemirror/lang-sql';
+import { HighlightStyle, syntaxHighlighting } from '@codemirror/language';
+import { Compartment, type Extension } from '@codemirror/state';
+import { EditorView, keymap, lineNumbers, placeholder } from '@codemirror/view';
+import { tags } from '@lezer/highlight';
+import type { JSX } from 'preact';
+import { useEffect, useRef } from 'preact/hooks';
+
+/** An SQL editor. */
+export interface EditorProps {
+  readonly initial: string;
+  /** Column names by table. */
+  readonly names: Record<string, string[]> | null;
+  readonly onChange: (text: string, selected: string) => void;
+}
+
+const language = new Compartment();
+
+const BASICS = [
+  lineNumbers(),
+  history(),
+  autocompletion({ icons: false }),
+  placeholder('SELECT …'),
+  EditorView.lineWrapping,
+  EditorView.contentAttributes.of({ 'aria-label': 'SQL' }),
+  // The page handles Mod-Enter.
+  keymap.of([
+    {
+      key: 'Mod-Enter',
+      run: (view) => {
+        closeCompletion(view);
+        return true;
+      },
+    },
+    { key: 'Tab', run: acceptCompletion },
+    ...defaultKeymap,
+    ...historyKeymap,
+  ]),
+  syntaxHighlighting(
+    HighlightStyle.define([
+      { tag: [tags.keyword, tags.typeName, tags.null], color: 'var(--accent)' },
+      { tag: tags.string, color: 'var(--good)' },
+      { tag: tags.number, color: 'var(--warn)' },
+      { tag: tags.comment, color: 'var(--muted)' },
+    ]),
+  ),
+  EditorView.theme({
+    '&': { height: '100%' },
+    '&.cm-focused': { outline: 'none' },
+    '.cm-scroller': { fontFamily: 'var(--mono)', lineHeight: '1.65' },
+    '.cm-content': { padding: '12px 0', caretColor: 'var(--text)' },
+    '.cm-gutters': { background: 'none', border: 'none', color: 'var(--muted)', padding: '0 6px' },
+    '.cm-tooltip': {
+      background: 'var(--surface)',
+      border: '1px solid var(--line)',
+      borderRadius: '8px',
+      padding: '4px',
+      boxShadow: '0 6px 20px #0002',
+    },
+    '.cm-tooltip.cm-tooltip-autocomplete > ul > li': { padding: '4px 8px', borderRadius: '5px' },
+    '.cm-tooltip.cm-tooltip-autocomplete > ul > li[aria-selected]': { background: '#3b62d9' },
+  }),
+];
+
+/** It lives in a shadow root: only there does CodeMirror need no inline style sheet. */
+export function Editor({ initial, names, onChange }: EditorProps): JSX.Element {
+  const element = useRef<HTMLDivElement>(null);
+  const view = useRef<EditorView | null>(null);
+  useEffect(() => {
+    if (element.current === null) return undefined;
+    const root = element.current.attachShadow({ mode: 'open' });
+    const listener = EditorView.updateListener.of(({ state }) => {
+      const { from, to } = state.selection.main;
+      onChange(state.doc.toString(), state.sliceDoc(from, to));
+    });
+    view.current = new EditorView({
+      doc: initial,
+      root,
+      parent: root,
+      extensions: [BASICS, listener, language.of([])],
+    });
+    view.current.focus();
+    return () => view.current?.destroy();
+  }, []);
+  useEffect(
+    () => view.current?.dispatch({ effects: language.reconfigure(languageFor(names ?? {})) }),
+    [names],
+  );
+  return <div class="editor" ref={element} />;
+}
+
+/** Also offers column names without their table. */
+function languageFor(schema: Record<string, string[]>): Extension {
+  const columns = new Set(Object.values(schema).flat());
+  return sql({
+    dialect: SQLite,
+    upperCaseKeywords: true,
+    schema: { ...Object.fromEntries([...columns].map((name) => [name, []])), ...schema },
+  });
+}

@@ -1,0 +1,30 @@
+// npm run build:console: console/ becomes dist/console/, with a compressed copy of each file.
+
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+
+import { build } from 'vite';
+
+import { ROOT } from './root.ts';
+
+const outDir = join(ROOT, 'dist/console');
+await build({
+  root: join(ROOT, 'console'),
+  base: './',
+  configFile: false,
+  logLevel: 'warn',
+  build: {
+    outDir,
+    emptyOutDir: true,
+    assetsDir: '',
+    // The content security policy forbids data: URLs.
+    assetsInlineLimit: 0,
+    rolldownOptions: { checks: { bundlerTimings: false } },
+    license: { fileName: 'LICENSES.md' },
+  },
+});
+for (const name of readdirSync(outDir).filter((one) => !one.endsWith('.md'))) {
+  const file = join(outDir, name);
+  writeFileSync(`${file}.gz`, gzipSync(readFileSync(file), { level: 9 }));
+}

@@ -1,0 +1,293 @@
+// The tests share one cluster and one page, and build on each other. The nodes are sidecars, which
+// do all that other nodes do and also have shards.
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { rmSync } from 'node:fs';
+import { get, type IncomingMessage } from 'node:http';
+import path from 'node:path';
+import { after, before, test } from 'node:test';
+
+import { chromium } from 'playwright-core';
+
+import { FaultCluster, loopbackSpecs } from '../fault/cluster.ts';
+import { CHROMIUM, Visitor } from './visitor.ts';
+
+const BUILD = path.join(import.meta.dirname, '../../dist/console');
+const SCRIPT = `CREATE TABLE city (id INTEGER PRIMARY KEY, name TEXT, area REAL, flag BLOB);
+CREATE INDEX city_name ON city (name);
+INSERT INTO city VALUES (1, 'NULL', 2, NULL), (9007199254740993, '<b>Oslo</b>', 0.5, x'00ff');
+SELECT * FROM city;`;
+
+const resources = new AsyncDisposableStack();
+let cluster: FaultCluster;
+let user: Visitor;
+/** The node that serves the page. */
+let own = 0;
+
+before(async () => {
+  const start = async (): Promise<void> => {
+    cluster = resources.use(
+      await FaultCluster.start(async (directory) =>
+        (await loopbackSpecs(directory)).map((spec) => ({
+          ...spec,
+          command: 'sidecar',
+          args: [...spec.args, '--db', `${spec.directory}.db`, '--shards', '2'],
+        })),
+      ),
+    );
+    own = cluster.others((await cluster.leader()).at)[0] ?? 0;
+  };
+  const launch = async (): Promise<void> => {
+    if (CHROMIUM === undefined) return;
+    const browser = resources.use(
+      await chromium.launch({ executablePath: CHROMIUM, args: ['--disable-gpu'] }),
+    );
+    user = new Visitor(await browser.newPage());
+  };
+  for (const result of await Promise.allSettled([start(), launch()]))
+    if (result.status === 'rejected') throw result.reason;
+});
+after(() => resources.disposeAsync());
+
+function inBrowser(name: string, body: () => Promise<void>): void {
+  test(name, { skip: CHROMIUM === undefined && 'Chromium is not installed' }, async (context) => {
+    await body().catch(async (cause: unknown) => {
+      context.diagnostic(await user.page.innerText('body'));
+      throw cause;
+    });
+    assert.deepEqual(user.problems.splice(0), []);
+  });
+}
+
+/** Unlike `fetch`, it sends the path unchanged. */
+async function head(target: string, headers = {}): Promise<IncomingMessage> {
+  const [response] = await once(get(cluster.url(own), { path: target, headers }), 'response');
+  return response.resume();
+}
+
+async function write(sql: string): Promise<void> {
+  const response = await fetch(`${cluster.url(own)}/db/execute?db=shop`, {
+    method: 'POST',
+    body: sql,
+  });
+  assert.doesNotMatch(await response.text(), /error/);
+}
+
+test('a node says how to build the console, and serves it once it is built', async () => {
+  const page = async (): Promise<string> => (await fetch(cluster.url(own))).text();
+  rmSync(BUILD, { recursive: true, force: true });
+  assert.match(await page(), /npm run build:console/);
+  await import('../../scripts/build-console.ts');
+  assert.match(await page(), /<script type="module"/);
+});
+
+test('a node serves only the files of the console, behind the gate', async () => {
+  const { headers } = await head('/console/');
+  assert.match(String(headers['content-security-policy']), /^default-src 'none'.*ancestors 'none'/);
+  assert.equal(headers['content-encoding'], undefined);
+  for (const up of ['../../', '..%2f..%2f', '%2e%2e/%2e%2e/', '..\\..\\'])
+    assert.equal((await head(`/console/${up}bin/quorlite.js`)).statusCode, 404, up);
+  assert.equal((await head('/console')).statusCode, 301);
+  assert.equal((await head('/console/', { host: 'evil.example' })).statusCode, 421);
+  assert.equal((await head('/console/session', { origin: 'http://evil.example' })).statusCode, 403);
+});
+
+inBrowser('the first load is under 150 kB, also of the SQL page', async () => {
+  const downloaded = `performance.getEntries().filter((one) => one.initiatorType !== 'fetch')
+    .reduce((sum, one) => sum + (one.encodedBodySize ?? 0), 0)`;
+  for (const [target, part] of [
+    ['/console/#/sql', '.cm-content'],
+    ['/', 'canvas'],
+  ] as const) {
+    await user.page.goto(cluster.url(own) + target);
+    await user.page.locator(part).first().waitFor();
+    const bytes = await user.page.evaluate<number>(downloaded);
+    assert.ok(bytes > 30_000 && bytes < 150_000, `${target}: ${bytes} bytes`);
+  }
+});
+
+inBrowser('the overview has the lag of every node, and a digit opens a page', async () => {
+  await user.sees('3 of 3');
+  await user.page.locator('[data-label^=Lag]', { hasText: /^0$/ }).nth(2).waitFor();
+  await user.page.keyboard.press('4');
+  await user.press('New database');
+  await user.submit({ Name: 'shop' });
+  await user.sees('Created shop.');
+});
+
+inBrowser('the editor shows exact values, completes names, and explains', async () => {
+  await user.go('sql/shop');
+  await user.run(SCRIPT);
+  await user.sees('4 statements in');
+  assert.deepEqual(await user.page.locator('.grid td[title]').allTextContents(), [
+    '1',
+    'NULL',
+    '2.0',
+    'NULL',
+    '9007199254740993',
+    '<b>Oslo</b>',
+    '0.5',
+    "x'00ff'",
+  ]);
+  assert.equal(await user.page.locator('td.null').count(), 1);
+  await user.shoot('sql');
+  await user.run(
+    'SELECT * FROM city WHERE name IN (SELECT max(name) FROM city)',
+    'Control+Shift+Enter',
+  );
+  await user.sees('USING INDEX city_name');
+  await user.run('SELECT city.f', 'l');
+  await user.page.getByRole('option', { name: 'flag' }).waitFor();
+  await user.shoot('plan');
+});
+
+inBrowser('the editor bounds rows, stops at an error, and asks before a drop', async () => {
+  await user.run('WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT i FROM n');
+  await user.sees('First 1,000 rows; there are more');
+  await user.run('BEGIN; DELETE FROM city WHERE 1; SELECT nope; COMMIT');
+  await user.sees('Statement 3 of 4 failed');
+  await user.sees('rolled back');
+  await user.run('BEGIN; UPDATE city SET area = 3 WHERE id = 1; COMMIT');
+  await user.sees('1 row changed');
+  assert.equal(await user.page.getByText('rolled back').count(), 0);
+  await user.run('DROP TABLE city');
+  await user.sees('Run this on shop?');
+  await user.shoot('confirm');
+  await user.page.keyboard.press('Escape');
+  await user.go('schema/shop');
+  for (const text of ['CREATE INDEX city_name', /^primary key/, '9007199254740993'])
+    await user.sees(text);
+  await user.shoot('schema');
+});
+
+inBrowser('the tail shows exact changes, also those made during a pause', async () => {
+  await user.go('changes/shop');
+  await user.press('Record changes');
+  await user.sees(/^Live$/);
+  await write("UPDATE city SET name = 'Oslo' WHERE id > 1");
+  await user.sees('9007199254740993');
+  await user.press('Pause');
+  await user.sees('Paused');
+  await write("INSERT INTO city VALUES (2, 'Bergen', 465.3, NULL)");
+  await user.press('Resume');
+  await user.sees('Bergen');
+  assert.equal(await user.page.locator('tbody tr').count(), 2);
+  await user.shoot('changes');
+});
+
+inBrowser('a database is backed up, loaded into a chain, forked and dropped', async () => {
+  await user.go('databases');
+  await user.press('Back up', user.row('shop'));
+  const [download] = await Promise.all([
+    user.page.waitForEvent('download'),
+    user.press('Download'),
+  ]);
+  await user.press('New database');
+  await user.page.getByLabel('Replication').selectOption('chain');
+  await user.submit({ Name: 'bücher' });
+  await user.sees('Created bücher.');
+  await user.press('Load', user.row('bücher'));
+  await user.page.getByLabel('File').setInputFiles(await download.path());
+  await user.submit({ 'to confirm': 'bücher' });
+  await user.sees(/^Loaded/);
+  await user.press('Fork', user.row('shop'));
+  await user.submit({ Name: 'staging' });
+  await user.sees('Forked shop');
+  await user.shoot('databases');
+  await user.press('Drop', user.row('staging'));
+  await user.submit({ 'to confirm': 'stagin' });
+  assert.equal(await user.page.locator('dialog input:invalid').count(), 1);
+  await user.submit({ 'to confirm': 'staging' });
+  await user.row('staging').waitFor({ state: 'detached' });
+  await user.go('schema/bücher');
+  await user.sees('Bergen');
+  await user.go('replication');
+  await user.sees(/^n\dtail$/);
+  await user.row('shard-2').getByText(/^n\d$/).first().waitFor();
+  await user.shoot('replication');
+  await user.go('overview');
+  await user.sees('99th percentile');
+  await user.shoot('overview');
+});
+
+inBrowser('users sign in, and see what their rights allow', async () => {
+  await user.go('users');
+  await user.press('New user');
+  await user.submit({ Name: 'root', Password: 'sécret' });
+  await user.sees('Use a token instead');
+  await user.submit({ User: 'root', Password: 'wrong' });
+  await user.sees('wrong password');
+  await user.shoot('sign-in');
+  await user.submit({ Password: 'sécret' });
+  await user.press('New user');
+  await user.page.locator('select').selectOption('shop');
+  await user.page.getByLabel('Table').fill('city');
+  await user.press('Add rights');
+  await user.page.getByLabel('execute').last().check();
+  await user.shoot('user-form');
+  await user.submit({ Name: 'ann' });
+  await user.sees('execute, query on shop.city');
+  await user.press('Edit', user.row('ann'));
+  await user.page.getByLabel('execute').last().uncheck();
+  await user.press('Save');
+  await user.sees(/^query on shop.city/);
+  await user.press('New token', user.row('ann'));
+  await user.submit({ Name: 'laptop' });
+  const token = await user.page.getByLabel('Token', { exact: true }).inputValue();
+  await user.press('Close');
+  await user.shoot('users');
+  const stored = await user.page.evaluate(
+    'JSON.stringify([localStorage, sessionStorage, document.cookie])',
+  );
+  assert.equal(stored, '[{"theme":"auto"},{},""]');
+  const anonymous = await (await fetch(`${cluster.url(own)}/console/session`)).json();
+  assert.deepEqual(anonymous, { asksUsers: true, permissions: [], databases: [] });
+  assert.ok((await head('/console/nodes')).headers['www-authenticate']);
+
+  await user.press('Sign out root');
+  await user.press('Use a token instead');
+  await user.submit({ Token: token });
+  await user.sees('It needs the permission users');
+  await user.shoot('no-access');
+  await user.go('schema');
+  await user.sees('for the whole database');
+  await user.go('sql');
+  assert.deepEqual(await user.page.locator('option').allTextContents(), ['shop']);
+  await user.run('SELECT name FROM city');
+  await user.sees('Bergen');
+  await user.run('DELETE FROM city WHERE id = 1');
+  await user.sees('no right to use');
+  await user.press('Sign out');
+  await user.submit({ User: 'root', Password: 'sécret' });
+  await user.sees('Sign out root');
+});
+
+inBrowser('the console shows that another node was killed, and still writes', async () => {
+  await user.go('overview');
+  const leader = user.page.locator('.stat', { hasText: 'Leader' }).getByText(/^n\d$/);
+  const id = await leader.innerText();
+  // The leader, unless this node has become it.
+  const others = cluster.others(own);
+  const victim = others.find((at) => cluster.node(at).spec.id === id) ?? Math.min(...others);
+  await cluster.kill(victim);
+  await user.sees('2 of 3');
+  await user.sees('The cluster keeps working');
+  await user.row(cluster.node(victim).spec.id).getByText('Unreachable').waitFor();
+  await user.shoot('node-down');
+  await user.go('sql/shop');
+  await user.run("INSERT INTO city (name) VALUES ('Moss')");
+  await user.sees('1 row changed');
+});
+
+inBrowser('the console says when its own node is gone, and that a write is unknown', async () => {
+  cluster.signal(own, 'SIGSTOP');
+  await user.run("INSERT INTO city (name) VALUES ('Alta')");
+  await user.sees('Running…');
+  await cluster.kill(own);
+  await user.sees('Outcome unknown');
+  await user.sees('Open the console of');
+  await user.shoot('node-gone');
+  cluster.node(own).start();
+  await user.page.getByText('connection to this node is lost').waitFor({ state: 'detached' });
+});

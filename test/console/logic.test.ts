@@ -1,0 +1,56 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { parseMetrics, pointBetween, type Scrape } from '../../console/api/metrics.ts';
+import { bounded, isDestructive } from '../../console/api/statements.ts';
+
+test('bounded() limits a SELECT without a limit, and never a write', () => {
+  for (const sql of ["SELECT 'limit' -- note\n", 'WITH a AS (SELECT 1 LIMIT 1) SELECT * FROM a'])
+    assert.equal(bounded(`${sql};`), `${sql}\nLIMIT 1001`);
+  for (const sql of [
+    'select 1 limit 5',
+    'VALUES (1)',
+    'EXPLAIN SELECT 1',
+    'CREATE TABLE a AS SELECT 1',
+    'WITH a AS (SELECT 1) INSERT INTO t SELECT * FROM a',
+    'WITH éselect AS (SELECT 1) INSERT INTO t SELECT * FROM u',
+  ])
+    assert.equal(bounded(sql), sql);
+});
+
+test('isDestructive() finds drops, and changes of all rows', () => {
+  for (const sql of [
+    'drop table t',
+    'ALTER TABLE t DROP a',
+    'DELETE FROM t -- WHERE a',
+    'UPDATE t SET a = (SELECT 1 WHERE 1)',
+  ])
+    assert.ok(isDestructive(sql), sql);
+  for (const sql of [
+    "SELECT 'DROP'",
+    'DELETE FROM t WHERE a',
+    'INSERT INTO t VALUES (1) ON CONFLICT DO UPDATE SET a = 1',
+  ])
+    assert.ok(!isDestructive(sql), sql);
+});
+
+test('pointBetween() uses only the SQL requests of the interval', () => {
+  const name = 'quorlite_http_request_duration_seconds_bucket';
+  const scrape = (seconds: number, counts: readonly number[]): Scrape => {
+    const lines = ['/db/query', '/status'].flatMap((route) =>
+      ['0.001', '0.5', '+Inf'].map(
+        (le, at) => `${name}{route="${route}",le="${le}"} ${counts[at] ?? 0}`,
+      ),
+    );
+    return parseMetrics(lines.join('\n'), seconds);
+  };
+  const before = scrape(1, [5, 500, 500]);
+  assert.deepEqual(pointBetween(before, scrape(3, [95, 600, 600])), {
+    seconds: 3,
+    requests: 50,
+    executions: 0,
+    medianMs: 1,
+    p99Ms: 500,
+  });
+  assert.equal(pointBetween(before, scrape(3, [0, 0, 0])).medianMs, null);
+});

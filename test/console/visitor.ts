@@ -1,0 +1,83 @@
+import { existsSync } from 'node:fs';
+import path from 'node:path';
+
+import type { Locator, Page } from 'playwright-core';
+
+/** The installed browser; undefined if there is none. */
+export const CHROMIUM: string | undefined =
+  process.env['QUORLITE_CHROMIUM'] ??
+  ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'].find(existsSync);
+
+const SHOTS = process.env['QUORLITE_SCREENSHOTS'];
+
+/** Uses the console as a person does. */
+export class Visitor {
+  readonly page: Page;
+  /** Uncaught errors, violations of the security policy, and Basic challenges. */
+  readonly problems: string[] = [];
+
+  constructor(page: Page) {
+    this.page = page;
+    page.setDefaultTimeout(20_000);
+    page.on('pageerror', ({ message }) => this.problems.push(message));
+    page.on('console', (message) => {
+      if (message.text().includes('Content Security')) this.problems.push(message.text());
+    });
+    page.on('response', (response) => {
+      if (response.status() === 401 && 'www-authenticate' in response.headers())
+        this.problems.push(`challenge from ${response.url()}`);
+    });
+  }
+
+  async go(route: string): Promise<void> {
+    await this.page.evaluate(`new Promise((done) => {
+      if (location.hash === '#/${route}') done();
+      addEventListener('hashchange', () => done(), { once: true });
+      location.hash = '#/${route}';
+    })`);
+  }
+
+  async sees(text: string | RegExp): Promise<void> {
+    await this.page.getByText(text).first().waitFor();
+  }
+
+  row(name: string): Locator {
+    return this.page.locator('tr', { has: this.page.locator('td:first-child', { hasText: name }) });
+  }
+
+  /** Presses a button with the keyboard. */
+  async press(name: string, within: Page | Locator = this.page): Promise<void> {
+    await within.getByRole('button', { name, exact: true, disabled: false }).press('Enter');
+  }
+
+  /** Fills fields by their labels, and submits their form. */
+  async submit(fields: Readonly<Record<string, string>>): Promise<void> {
+    for (const [label, value] of Object.entries(fields))
+      await this.page.locator('form').getByLabel(label).fill(value);
+    await this.page.keyboard.press('Enter');
+  }
+
+  /** Replaces the text of the editor, and presses `key`. */
+  async run(sql: string, key = 'ControlOrMeta+Enter'): Promise<void> {
+    await this.page.locator('.cm-content').press('ControlOrMeta+a');
+    // Typing over coloured text makes Chromium try an inline style, which the policy reports.
+    await this.page.keyboard.press('Backspace');
+    await this.page.keyboard.insertText(sql);
+    await this.page.keyboard.press(key);
+  }
+
+  /** With QUORLITE_SCREENSHOTS, saves the page in both themes and widths. */
+  async shoot(name: string): Promise<void> {
+    if (SHOTS === undefined) return;
+    for (const [size, width] of Object.entries({ narrow: 390, wide: 1280 })) {
+      await this.page.setViewportSize({ width, height: 800 });
+      for (const colorScheme of ['dark', 'light'] as const) {
+        await this.page.emulateMedia({ colorScheme });
+        const file = path.join(SHOTS, `${name}-${size}-${colorScheme}.png`);
+        await this.page.screenshot({ path: file, fullPage: true, caret: 'initial' });
+      }
+      if (await this.page.evaluate('document.documentElement.scrollWidth > innerWidth'))
+        this.problems.push(`${name} is wider than a ${size} screen`);
+    }
+  }
+}
