@@ -2,7 +2,9 @@ import { readFileSync } from 'node:fs';
 
 /** /proc counts CPU time in hundredths of a second (USER_HZ), whatever the kernel's tick rate. */
 const MICROSECONDS_PER_TICK = 10_000;
-/** Fields 14 and 15 of proc_pid_stat(5), counted from the one after the name. */
+/**
+ * The utime and stime fields of proc_pid_stat(5), indexed from the field after the process name.
+ */
 const USER_FIELD = 11;
 const SYSTEM_FIELD = 12;
 

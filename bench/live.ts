@@ -55,7 +55,7 @@ try {
   );
   const share = microseconds / (10 * MEASURED_MS);
   console.log(`${Math.round((writes * 1000) / MEASURED_MS)} writes/s with ${WRITERS} writers`);
-  console.log(`${QUERIES} live queries of another table: ${share.toFixed(1)} % of a core`);
+  console.log(`${QUERIES} live queries on an unmodified table: ${share.toFixed(1)} % of a core`);
   ending.abort();
   await Promise.all(results);
 } finally {

@@ -36,7 +36,8 @@ export function describeMachine(directory: string): Machine {
 export function formatMachine(machine: Machine): string {
   const { node, kernel, processors, memoryGib, syncP50Ms, syncP99Ms, load } = machine;
   const lines = [
-    `${processors}, ${memoryGib} GiB, ${kernel}, Node ${node}; the load shares the processors`,
+    `${processors}, ${memoryGib} GiB, ${kernel}, Node ${node}; the load generator ` +
+      'runs on the same CPUs',
     `append + fdatasync: p50 ${syncP50Ms.toFixed(3)} ms, p99 ${syncP99Ms.toFixed(3)} ms`,
   ];
   if (syncP50Ms < DISK_MS_MIN) {

@@ -50,7 +50,7 @@ async function main(args: readonly string[]): Promise<number> {
     showProgress('');
     if (interrupt.signal.aborted) return INTERRUPTED;
     const minutes = LIMIT_MS / 60_000;
-    console.error(limit.aborted ? `bench: not done after ${minutes} minutes` : messageOf(error));
+    console.error(limit.aborted ? `bench: timed out after ${minutes} minutes` : messageOf(error));
     return 1;
   }
 }
@@ -60,7 +60,7 @@ function print(outcome: Outcome): void {
   console.log(formatMachine(machine));
   for (const { pair, syncDelayMs, rows } of stages) {
     if (rows.length === 0) continue;
-    const slow = `Every sync of the disk ${syncDelayMs} ms slower, on our side only:`;
+    const slow = `With ${syncDelayMs} ms added to every disk sync of quorlite only:`;
     console.log(syncDelayMs === 0 ? '' : `\n${slow}\n`);
     console.log(formatRows(rows, pair, syncDelayMs === 0));
   }
@@ -70,13 +70,13 @@ function print(outcome: Outcome): void {
     console.log(`\nInserts from inside the leader's process:\n\n${formatLibrary(library)}`);
   }
   if (transactions.length > 0) {
-    console.log(`\nTransactions beside dqlite's:\n\n${formatTransactions(transactions)}`);
+    console.log(`\nTransactions compared with dqlite:\n\n${formatTransactions(transactions)}`);
   }
   if (outcome.files.length > 0) console.log(`\n${formatFiles(outcome.files)}`);
   if (outcome.sidecar.length > 0)
     console.log(`\n${formatTable(['sidecar', 'measured', 'wanted'], outcome.sidecar)}`);
   for (const problem of wrong) console.error(`WRONG: ${problem}`);
-  if (wrong.length === 0) console.log('\nAll acknowledged rows are there, on every node, once.');
+  if (wrong.length === 0) console.log('\nEvery node has each acknowledged row exactly once.');
 }
 
 /** Lost or duplicated rows always fail the run. Missed targets fail it only with `--assert`. */

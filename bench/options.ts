@@ -57,8 +57,8 @@ npm run bench -- craq [options]    chain replication; see craq --help
   --quick           only the main workloads, in under 90 seconds
   --rows LIST       only workloads with one of these prefixes: insert, tx/1000, read/none, scan,
                     failover, …
-  --rounds N        rounds in which the systems take turns (3)
-  --sync-delay MS   delay of every sync in the second table; 0 leaves that table out (1)
+  --rounds N        how many times each workload is measured on each system (3)
+  --sync-delay MS   delay added to each disk sync in the slow-disk stage; 0 skips that stage (1)
   --systems LIST    any of ${SYSTEMS.join(', ')} (quorlite,sqlite).
                     tls is quorlite with encrypted connections, changes is quorlite with change
                     capture enabled; either replaces rqlite in the comparison
@@ -66,7 +66,7 @@ npm run bench -- craq [options]    chain replication; see craq --help
                     workloads then run only with --systems or --rqlite
   --data DIR        directory for temporary data, on the disk to be measured
   --json FILE       write all samples to FILE as JSON
-  --assert          exit with 1 when a ratio misses its target
+  --assert          exit with 1 when a result misses its target
 `;
 
 const FULL: Timing = {
@@ -114,7 +114,7 @@ export function parseOptions(args: readonly string[]): Options | null {
   if (values.help) return null;
   const timing = values.quick ? QUICK : FULL;
   const rounds = values.rounds === '' ? timing.rounds : toCount('--rounds', values.rounds);
-  if (rounds === 0) throw new Error('Cannot use --rounds 0: it takes at least one');
+  if (rounds === 0) throw new Error('Cannot use --rounds 0: at least one round is required');
   const usual = values.resqlite === undefined || values.rqlite ? ['quorlite', 'sqlite'] : [];
   const systems = values.systems?.split(',') ?? usual;
   return {

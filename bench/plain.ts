@@ -55,8 +55,8 @@ export class PlainBaseline implements AsyncDisposable {
       const batch = this.#written(durability, 'transaction');
       if (found.person === person && found.batch === batch) continue;
       problems.push(
-        `plain SQLite, ${durability}, holds ${found.person} and ${found.batch} rows, ` +
-          `written were ${person} and ${batch}`,
+        `plain SQLite (${durability}) has ${found.person} and ${found.batch} rows in the ` +
+          `tables "person" and "batch", but ${person} and ${batch} were written`,
       );
     }
     return problems;

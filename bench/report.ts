@@ -67,7 +67,7 @@ export function verdictOf(row: RowSamples, pair: Pair): Verdict {
   return ratio >= ratioMin ? 'pass' : 'FAIL';
 }
 
-/** Formats the result table, followed by any failed samples. `wanted` adds the targets. */
+/** Formats the result table and any failed samples. If `wanted` is true, includes the targets. */
 export function formatRows(rows: readonly RowSamples[], pair: Pair, wanted: boolean): string {
   const compared = pair.rival !== null;
   const head = ['row', ...clusterHead(pair.ours), 'load us'];

@@ -37,7 +37,7 @@ interface Run {
 
 const BATCH_STATEMENTS = 500;
 
-/** Reads the four files. @throws {Error} when one is not in `directory` */
+/** Reads ReSqlite's four benchmark files. @throws {Error} if one is not in `directory` */
 export function readBenchmarkFiles(directory: string): BenchmarkFile[] {
   const read = (...stems: readonly string[]): string[] => {
     const names = stems.flatMap((stem) => [`${stem}.txt`, `${stem}.sql`]);
@@ -114,7 +114,10 @@ async function measureFile(file: BenchmarkFile, cluster: Cluster, run: Run): Pro
     const ours = await send(grpc, statements, run);
     const at = plain.results.findIndex((result, place) => result !== ours.results[place]);
     if (at >= 0)
-      throw new Error(`${statements[at]} gave ${ours.results[at]}, not ${plain.results[at]}`);
+      throw new Error(
+        `${statements[at]} returned ${ours.results[at]} on quorlite, but ` +
+          `${plain.results[at]} on SQLite`,
+      );
     errors = plain.results.filter((result) => result === 'an error').length;
     samples.push({ plain: plain.seconds, ours: ours.seconds });
   }

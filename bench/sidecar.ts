@@ -69,7 +69,7 @@ export async function measureSidecar(
   if (
     machines.apps.some((app) => app.prepare('SELECT count(*) AS n FROM item').get()?.['n'] !== last)
   )
-    throw new Error('WRONG: a sidecar lacks rows');
+    throw new Error('WRONG: some rows did not reach every sidecar');
   return figures;
 }
 

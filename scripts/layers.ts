@@ -18,30 +18,31 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   trace: { imports: ['base'] },
 
   raft: { imports: ['base'], pure: true },
-  // Shares the log, the effects and their bookkeeping with `raft`.
+  // Reuses the log and the effect handling of the `raft` layer.
   chain: { imports: ['base', 'raft'], pure: true },
   sql: { imports: [], pure: true },
   command: { imports: ['base'], pure: true },
   result: { imports: ['base'], pure: true },
-  // Rights on tables are part of a request (`command`).
+  // Imports `command` because a request carries the client's table permissions.
   access: { imports: ['base', 'command'] },
 
   storage: { imports: ['base', 'raft'] },
   // Uses the value encoding of `result` and the log index type of `raft`.
   changes: { imports: ['base', 'raft', 'result', 'sql', 'storage'] },
-  // Used by the peer and client listeners (`peer`, `serve`); passed through `host` and `db`.
+  // The `peer` and `serve` layers use TLS for their listeners; `host` and `db` only pass it on.
   tls: { imports: ['base'] },
   // Loads the gRPC packages, so other layers import it only when gRPC is asked for.
   grpc: { imports: ['base'] },
-  // One transport reads its `.proto` file (`grpc`). `library` and `cli` choose the transport.
+  // The gRPC transport loads its `.proto` file with the `grpc` layer. The `library` and `cli`
+  // layers choose the transport.
   peer: { imports: ['base', 'raft', 'chain', 'tls', 'grpc'] },
-  // Writers of results read rows from the engine's heap through an interface of `result`.
+  // Imports `result` for the interface through which result encoders read rows from SQLite's heap.
   engine: { imports: ['base', 'result'] },
-  // Presents page versions to SQLite as files (`engine`), and writes them to disk (`storage`).
+  // Imports `engine` to present page versions to SQLite as files, and `storage` to store them.
   pages: { imports: ['base', 'storage', 'engine'] },
-  // Scans statements for keywords (`sql`) to check the client's permissions.
+  // Imports `sql` to scan statements for keywords when it checks the client's permissions.
   execute: { imports: ['base', 'sql', 'command', 'result', 'changes', 'engine'] },
-  // Converts values of JavaScript and SQLite by the rules of `command`, as `api` does.
+  // Imports `command` to convert between JavaScript and SQLite values, as the `api` layer does.
   functions: { imports: ['base', 'command', 'engine'] },
 
   replica: { imports: ['base', 'raft', 'chain', 'storage', 'peer'] },
@@ -61,13 +62,14 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'replica',
     ],
   },
-  // The host creates cores (`raft`) for its replicas and reads their configurations.
+  // Imports `raft` to create the Raft cores of its replicas and read their configurations.
   host: { imports: ['base', 'raft', 'chain', 'storage', 'tls', 'peer', 'replica'] },
-  // `quorlite/raft`: exports the core and its ports, and runs an application's machine on a host.
+  // Published as `quorlite/raft`. Exports the Raft core and its interfaces, and runs an
+  // application's state machine.
   consensus: { imports: ['base', 'raft', 'storage', 'peer', 'replica', 'host'] },
 
-  // A database's status includes members and roles (`raft`). Requests between nodes are sent as
-  // calls (`peer`).
+  // Imports `raft` for the members and roles in a database's status, and `peer` to send requests to
+  // other nodes.
   db: {
     imports: [
       'base',
@@ -83,12 +85,12 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     ],
   },
 
-  // Sends statements (`command`), detects parameters inside quotes (`sql`), and uses the types for
-  // users (`access`).
+  // Imports `command` to send statements, `sql` to detect parameters inside quotes, and `access`
+  // for the types that describe users.
   api: { imports: ['base', 'trace', 'sql', 'command', 'changes', 'access'] },
 
-  // Reads the catalog table from results (`result`), even on a stopped node (`machine`). Creates
-  // groups (`raft`, `host`), and reuses the file helpers of `api`.
+  // Imports `result` to read the catalog table, `machine` to read it on a stopped node, `raft` and
+  // `host` to create replication groups, and `api` for its file helpers.
   catalog: {
     imports: [
       'base',
@@ -104,8 +106,8 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     ],
   },
 
-  // Protocols call `db` with statements (`command`) and result formats (`result`). Hrana detects
-  // SQL with more than one statement (`sql`).
+  // The client protocols call the `db` layer with statements from `command` and formats from
+  // `result`. The Hrana protocol imports `sql` to detect input with more than one statement.
   serve: {
     imports: [
       'base',
@@ -126,14 +128,15 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   archive: { imports: ['base', 'db', 'api'] },
   // Reuses the abortable wait of `api`.
   discovery: { imports: ['base', 'api'] },
-  // Sinks are configured in the database settings (`command`).
+  // Imports `command` for the database settings, in which sinks are configured.
   sinks: { imports: ['base', 'command', 'changes', 'db'] },
-  // Reads the application's schema (`sql`), locks its file (`storage`), and keeps its rows in
-  // databases (`db`, `catalog`). Has metrics of its own (`serve`).
+  // Imports `sql` to read the application's schema, `storage` to lock the application's file, `db`
+  // and `catalog` to store the replicated rows, and `serve` to expose metrics.
   sidecar: {
     imports: ['base', 'sql', 'command', 'result', 'storage', 'changes', 'db', 'catalog', 'serve'],
   },
-  // Assembles a node, including the client listener (`serve`), backups (`archive`) and `discovery`.
+  // Assembles a node. Imports `serve` for the client listener, `archive` for backups, and
+  // `discovery` to find peers.
   library: {
     imports: [
       'base',
@@ -155,7 +158,8 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     ],
   },
   client: { imports: ['base', 'trace', 'command', 'changes', 'api'] },
-  // An example application of `consensus`. Reuses pragma rules (`execute`) and gRPC (`serve`).
+  // An example application of the `consensus` layer. Imports `execute` for its PRAGMA rules and
+  // `serve` for its gRPC server.
   resqlite: {
     imports: [
       'base',
@@ -169,12 +173,12 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'serve',
     ],
   },
-  // `quorlite/craq`: objects in tables (`api`), or in stores on a host of their own, which applies
-  // commands as `consensus` does.
+  // Published as `quorlite/craq`. Keeps objects either in SQL tables, through the `api` layer, or
+  // in separate key-value stores, to which it applies commands as the `consensus` layer does.
   craq: { imports: ['base', 'chain', 'storage', 'peer', 'replica', 'host', 'consensus', 'api'] },
-  // The shell splits scripts into statements (`sql`). `recover` works directly on a stopped node's
-  // files (`catalog`). The help text lists all permissions (`access`).
-  // `doctor` checks the files that a node would read (`storage`, `archive`, `sinks`).
+  // Imports `sql` to split shell scripts into statements, `catalog` to recover a stopped node's
+  // files, and `access` to list the permissions in the help text. The `doctor` command imports
+  // `storage`, `archive` and `sinks` to check the files that a node would read.
   cli: {
     imports: [
       'base',
@@ -197,7 +201,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'craq',
     ],
   },
-  // Exports the types for user-defined functions (`functions`).
+  // Imports `functions` to export the types for user-defined SQL functions.
   'index.ts': { imports: ['base', 'functions', 'api', 'library'] },
 };
 

@@ -13,7 +13,7 @@ import { ROOT } from './root.ts';
 
 const MANIFEST = join(ROOT, 'package.json');
 
-/** The checkout's manifest while the published one is in its place; git ignores it. */
+/** Where the checkout's package.json is saved during packing. Git ignores this file. */
 const KEPT = join(ROOT, 'package.development.json');
 
 const command = process.argv[2];

@@ -45,5 +45,5 @@ test('checkAll() allows an exception with a reason, on the line or above', () =>
 
 test('checkAll() refuses an exception without a reason or a fault', () => {
   assert.match(findings({ 'sim/a.ts': '// tidy-allow words\nenum A {}' }).join(), /needs a reason/);
-  assert.match(findings({ 'sim/a.ts': '// tidy-allow words: a' }).join(), /allows nothing here/);
+  assert.match(findings({ 'sim/a.ts': '// tidy-allow words: a' }).join(), /suppresses no finding/);
 });

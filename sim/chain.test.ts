@@ -9,7 +9,7 @@ import { chainMutations } from './mutations/chain.ts';
 import { drawPlan } from './plan.ts';
 import { run } from './run.ts';
 
-/** Title, the deliberate bug, and the invariants that may find it. */
+/** Each case has a test title, a deliberate bug, and the invariants that may detect the bug. */
 const CASES: readonly (readonly [string, string, RegExp])[] = [
   ['C1: a removed node answers no clean read', 'endless-lease', /I21/],
   ['C2: only the tail of the epoch answers version queries', 'old-tail-answers', /I10/],
@@ -17,8 +17,12 @@ const CASES: readonly (readonly [string, string, RegExp])[] = [
   ['C4: a lost acknowledgement is asked for again', 'no-retry', /I12/],
   ['C5: a repeated forward changes nothing', 'duplicate-truncates', /I19|I2[01]/],
   ['C6: a write is not executed twice when the head changes', 'blind-retry', /I1[01]/],
-  ['C7: a node that joins at any position serves once it has all', 'serves-too-early', /I21/],
-  ['C8: only the catalog makes a head', 'own-view', /I1$|I19/],
+  [
+    'C7: a node that joins at any position serves once it has all entries',
+    'serves-too-early',
+    /I21/,
+  ],
+  ['C8: only the catalog appoints a head', 'own-view', /I1$|I19/],
   ['C9: a dirty read never gets the newest version', 'reads-newest', /I6|I20/],
   ['C10: of two test-and-sets on one version, one succeeds', 'tests-committed', /I5|crash/],
   ['C11: a coordinator that was replaced grants no lease', 'deposed-grants', /I21/],
@@ -31,7 +35,11 @@ const CASES: readonly (readonly [string, string, RegExp])[] = [
 for (const [title, bug, invariant] of CASES) {
   test(title, () => {
     const found = chainMutations.find(({ name }) => name === `chain-${bug}`);
-    const { name, setup = {}, faults = [] } = must(found, () => `There is no bug ${bug}`);
+    const {
+      name,
+      setup = {},
+      faults = [],
+    } = must(found, () => `There is no mutation named ${bug}`);
     const { plan, failure } = expectFinds(
       name,
       seeds(20, (seed) => planOf(seed, setup, faults)),

@@ -85,7 +85,7 @@ export function makeClientPort(parts: Parts): ClientPort {
     execute: (work, deadline, { key }) => {
       group.watch.onExecute(participant);
       const asked = askedOf(work);
-      const here = must(executions, () => `${id} is a witness and executes a command`);
+      const here = must(executions, () => `${id} is a witness and must not execute commands`);
       return 'texts' in asked ? here.step(asked, deadline) : here.run(asked, deadline, key);
     },
   });
@@ -119,7 +119,8 @@ export function makeClientPort(parts: Parts): ClientPort {
       const time = { deadline: now + timeoutMs, leaderDeadline };
       const settleWrite = settle<WrittenReply>(({ body, index, servedBy }) => {
         const { result, serial } = decodeExecuted(body);
-        if (result === null) return { ok: false, error: new QuorliteError('sql', 'It failed') };
+        if (result === null)
+          return { ok: false, error: new QuorliteError('sql', 'The write failed') };
         return { ok: true, result, serial, index, here: servedBy === null };
       });
       const steps = key === null ? kind.transactionOf(op) : null;
@@ -165,7 +166,7 @@ function makeReading(parts: Parts, questions: Questions): Reading {
       query: ({ work }, settle) => {
         watch.onRead(participant);
         const { term } = replica.leadership;
-        const here = must(machine, () => `${participant.id} is a witness and answers a read`);
+        const here = must(machine, () => `${participant.id} is a witness and must not serve reads`);
         here.ask(askedOf(work) as Op, {
           resolve: (answered) => {
             const said: Said = { ...answered, term };

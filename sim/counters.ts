@@ -50,7 +50,7 @@ export const COUNTERS = [
 /** Events that occur only with SQLite. The model state machine does not deduplicate requests. */
 export const SQLITE_ONLY: ReadonlySet<Counter> = new Set<Counter>(['repeatedWrites']);
 
-/** Events that occur only with chain replication, and only with Raft. */
+/** Events that occur only with one of the two protocols, chain replication or Raft. */
 export const CHAIN_ONLY: readonly Counter[] = ['versionQueries', 'removalsAcknowledged'];
 export const RAFT_ONLY: readonly Counter[] = ['groupsAsleep', 'witnessTransfers'];
 

@@ -7,7 +7,7 @@ export function damagePage(cluster: Cluster, node: SimulatedNode): void {
   const config = cluster.leader()?.watched.core?.config;
   if (config === undefined || !config.voters.includes(node.id)) return;
   const hit = node.disk.damage('bit-flip', (path) => path.includes('/databases/'));
-  cluster.trace(node.number, 'bf', hit ?? 'nothing to hit');
+  cluster.trace(node.number, 'bf', hit ?? 'no data to corrupt');
   if (hit === null) return;
   cluster.count('pagesDamaged');
   const participant = node.participants.find(({ group }) =>

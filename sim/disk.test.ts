@@ -72,13 +72,13 @@ test('a sync interrupted by a power loss guarantees nothing', () => {
     const file = disk.open('/data/file', 'create');
     file.write(new Uint8Array(SECTOR_BYTES).fill(5), 0);
     disk.syncDirectory('/data');
-    file.syncSoon(() => assert.fail('the process died before'));
+    file.syncSoon(() => assert.fail('a sync completed after its process died'));
     life.end();
     machine.onPowerLoss(life.time);
     const left = machine.mount(new Life(events, 0, 1)).readAll('/data/file');
     if (left.length > 0 && left[0] === 5) kept++;
   }
-  assert.ok(kept > 5 && kept < 95, `${kept} of 100`);
+  assert.ok(kept > 5 && kept < 95, `the write survived in ${kept} of 100 runs`);
 });
 
 /** Cuts the power after a fast sync has completed while an earlier, slow one is still running. */
@@ -106,7 +106,9 @@ test('a completed directory sync is durable while an older one is still running'
   for (let seed = 0; seed < 20; seed++) {
     const found = overtaken(seed, 'by it', (disk, file, how) => {
       if (how === 'soon') {
-        disk.syncDirectorySoon('/data', () => assert.fail('the process died before'));
+        disk.syncDirectorySoon('/data', () =>
+          assert.fail('a sync completed after its process died'),
+        );
         return;
       }
       file.sync();
@@ -119,7 +121,8 @@ test('a completed directory sync is durable while an older one is still running'
 test('a completed file sync is durable while an older one is still running', () => {
   for (let seed = 0; seed < 20; seed++) {
     const found = overtaken(seed, 'before', (_disk, file, how) => {
-      if (how === 'soon') file.syncSoon(() => assert.fail('the process died before'));
+      if (how === 'soon')
+        file.syncSoon(() => assert.fail('a sync completed after its process died'));
       else file.sync();
     });
     assert.equal(found?.[0], 5, `seed ${seed}`);
@@ -164,7 +167,7 @@ test('a lost write shows after the next power loss, even if the file is clean', 
       machine.damage(how, () => true),
       null,
     );
-    assert.deepEqual(disk.readAll('/data/file'), bytes, 'the cache still has it');
+    assert.deepEqual(disk.readAll('/data/file'), bytes, 'the page cache must still hold the data');
     machine.onPowerLoss(life.time);
     const left = machine.mount(new Life(events, 0, 1)).readAll('/data/file');
     const zeros = left.filter((byte) => byte === 0).length;

@@ -69,9 +69,7 @@ export class MachineDisk {
   readonly #faultRandom: Draw;
   #names = new Map<string, Inode>();
   readonly #durableNames = new Map<string, Inode>();
-  /**
-   * Directories, which are durable at once, with creation times (possibly ahead of global time).
-   */
+  /** The creation time of each directory. A new directory is durable immediately. */
   #directories = new Map<string, number>([['/', 0]]);
   #changes: NameChange[] = [];
   #nameSyncs: {
@@ -186,7 +184,8 @@ export class MachineDisk {
   }
 
   /**
-   * Undoes directory changes after `at`, made by a crashed process that ran ahead of global time.
+   * Undoes the directory changes dated after the crash time `at`. Such changes exist because
+   * blocking calls advance a process's time beyond global simulation time.
    */
   #undoNames(at: number): void {
     this.#settleNames(at);

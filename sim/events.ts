@@ -34,7 +34,9 @@ export class Events {
     return this.#heap[0]?.time ?? Infinity;
   }
 
-  /** Schedules `run` for `time`. It is skipped if the process `life` has ended by then. */
+  /**
+   * Schedules `run` for `time`. It is skipped if its process, given as `life`, has ended by then.
+   */
   at(time: number, life: Life | null, run: () => void, phase: Event['phase'] = 'input'): Event {
     const event: Event = { time: Math.max(time, this.now), tie: this.#tie++, life, phase, run };
     this.#push(event);

@@ -12,7 +12,11 @@ export function expectHolds(plans: readonly Plan[]): Coverage {
   for (const plan of plans) {
     const report = run(plan);
     assert.equal(report.failure, null, `seed ${plan.seed}: ${report.failure?.message}`);
-    assert.equal(report.unavailable, false, `seed ${plan.seed}: a majority is gone`);
+    assert.equal(
+      report.unavailable,
+      false,
+      `seed ${plan.seed}: the cluster lost its majority permanently`,
+    );
     addCoverage(coverage, report.coverage);
   }
   return coverage;
@@ -26,10 +30,10 @@ export function expectFinds(name: string, plans: readonly Plan[]): Report {
     const report = run(plan, { mutation });
     if (report.failure !== null) return report;
   }
-  return assert.fail(`${name} escaped ${plans.length} plans`);
+  return assert.fail(`none of ${plans.length} plans detected the deliberate bug ${name}`);
 }
 
-/** The same plan with several seeds. */
+/** Builds `count` plans by calling `plan` with different seeds. */
 export function seeds(count: number, plan: (seed: number) => Plan): Plan[] {
   return Array.from({ length: count }, (_unused, at) => plan(at + 1));
 }

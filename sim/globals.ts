@@ -39,7 +39,9 @@ export function banNondeterminism(): Ban {
       configurable: true,
       writable: true,
       value: () => {
-        throw new Error(`${name} is not determined by the seed: use the simulated one`);
+        throw new Error(
+          `${name} is not determined by the seed: use the simulated clock or random source`,
+        );
       },
     });
   }

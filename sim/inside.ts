@@ -29,9 +29,10 @@ const lastChainState = listen(ChainState.prototype, 'leadership');
 const lastExecution = listen(Execution.prototype, 'ready');
 
 /**
- * Finds an object that is private to another one. The result is a function that runs `ask` and
- * returns the last object whose getter `name` was read meanwhile. The getter is replaced
- * permanently, because each change of a prototype makes V8 compile its methods again.
+ * Gives the simulator access to a private object by intercepting its getter `name`. Returns a
+ * function that runs a callback and returns the last object on which the callback read that getter.
+ * The getter is replaced permanently, because each change of a prototype makes V8 recompile its
+ * methods.
  */
 function listen<Owner extends object>(
   prototype: Owner,

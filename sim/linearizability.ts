@@ -20,7 +20,7 @@ const STEPS_MAX = 300_000;
 interface Node {
   readonly record: Record;
   readonly number: number;
-  /** For a call, its return; null for a return. */
+  /** For a call event, the matching return event. Null if this is itself a return event. */
   readonly match: Node | null;
   next: Node | null;
   previous: Node | null;

@@ -40,7 +40,7 @@ export interface SimulatedMachine extends Machine, VerifiableMachine {
   forgetPages(): void;
 }
 
-/** All changes after an entry. */
+/** The change history that a node retains, from some log index onward. */
 export interface KeptHistory {
   readonly after: Index;
   readonly records: readonly { readonly index: Index; readonly digest: string }[];

@@ -37,7 +37,7 @@ export function decodeModelEntry(data: Uint8Array): ModelEntry {
   return entry;
 }
 
-/** Digest of the state after an entry; the entry holds the digest before. */
+/** Returns the digest of the state after applying an entry, which contains the previous digest. */
 export function modelDigestOf(data: Uint8Array): string {
   return hashData(data).toString(16).padStart(8, '0');
 }

@@ -69,7 +69,7 @@ class ModelMachine implements SimulatedMachine {
   #applied: Index;
   /** Digests of the last entries, the newest last. */
   #digests: { readonly index: Index; readonly digest: string }[];
-  /** The last state between two transactions. */
+  /** The most recent state in which no transaction was partly applied. */
   #whole: { readonly index: Index; readonly digest: string };
   /** The changes of a transaction whose last entry has not been applied yet. */
   #parts: Changes | null = null;
@@ -274,7 +274,10 @@ class ModelMachine implements SimulatedMachine {
       if (this.#damaged.size > 0)
         settle.reject(new QuorliteError('corrupt', this.#onDamage().message));
       else if (held !== undefined) settle.resolve(held);
-      else settle.reject(new QuorliteError('not-ready', `The state at ${index} is not kept`));
+      else
+        settle.reject(
+          new QuorliteError('not-ready', `The state at index ${index} was not retained`),
+        );
     });
   }
 

@@ -30,7 +30,10 @@ export function findMutation(mutation: Mutation, seedsMax: number = mutation.see
     const { failure } = run(mutated, { mutation });
     if (failure === null) continue;
     const healthy = run(mutated).failure;
-    assert(healthy === null, () => `Also fails without ${mutation.name}: ${healthy?.message}`);
+    assert(
+      healthy === null,
+      () => `The plan also fails without the bug ${mutation.name}: ${healthy?.message}`,
+    );
     return { name: mutation.name, found: seed, by: failure.invariant };
   }
   return { name: mutation.name, found: null, by: '' };

@@ -57,7 +57,7 @@ export interface Mutation {
   machine?(machine: Machine, mutated: MutatedNode): Machine;
   core?(raft: Raft, mutated: MutatedNode): void;
   replica?(replica: Replica, mutated: MutatedNode): void;
-  /** Like `replica`, for the second group. */
+  /** Patches the replica of the second replication group. */
   second?(replica: Replica, mutated: MutatedNode): void;
   host?(host: NodeHost, mutated: MutatedNode): void;
 }

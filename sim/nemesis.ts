@@ -270,7 +270,7 @@ export class Nemesis {
         // Usually corrupt the journal; one bit flip in eight may hit any file.
         const everywhere = fault.how === 'bit-flip' && fault.at % 8 === 0;
         const hit = node.disk.damage(fault.how, everywhere ? any : journal);
-        this.#cluster.trace(node.number, 'bf', hit ?? 'nothing to hit');
+        this.#cluster.trace(node.number, 'bf', hit ?? 'no data to corrupt');
       }
     }
   }

@@ -171,7 +171,8 @@ export class SimulatedTransport implements Transport {
     const addresses = new Set(peers.map(({ address }) => address));
     for (const [id, { connection, hello }] of this.#peers) {
       const own = connection.dialler.transport === this;
-      if (own && !addresses.has(hello.peerAddress)) this.disconnect(id, 'not wanted any more');
+      if (own && !addresses.has(hello.peerAddress))
+        this.disconnect(id, 'connection no longer needed');
     }
   }
 

@@ -135,7 +135,7 @@ export class SimulatedNode {
     for (const { watched } of this.participants) watched.tainted = true;
   }
 
-  /** Starts the process; `onUp` or `onEnding` follows, unless it is killed before. */
+  /** Starts the process. Later calls `onUp` or `onEnding`, unless the process is killed first. */
   start(): void {
     const life = new Life(this.#around.events, this.number, this.number * 4096 + this.#lives++);
     this.#life = life;
@@ -160,7 +160,9 @@ export class SimulatedNode {
     }
   }
 
-  /** Kills the process. With `machine`, also cuts the power, so unsynced writes may be lost. */
+  /**
+   * Kills the process. If `how` is 'machine', also cuts the power, which may lose unsynced writes.
+   */
   crash(how: 'process' | 'machine'): void {
     const { events, network } = this.#around;
     if (this.#life !== null) {

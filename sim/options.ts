@@ -4,7 +4,7 @@ import { parseArgs } from 'node:util';
 export interface SimOptions {
   readonly mode: 'soak' | 'seed' | 'mutations' | 'replay';
   readonly seconds: number;
-  /** First seed of a soak, or the seed to run. */
+  /** The first seed of a soak test, or the only seed to run. */
   readonly seed: number;
   readonly nodes: number | null;
   readonly machine: 'model' | 'sqlite';
@@ -19,18 +19,18 @@ export interface SimOptions {
 
 /** The help text. */
 export const USAGE = `npm run sim -- [options]
-  --seconds N     run seeds for this many seconds (60)
+  --seconds N     run random simulations for this many seconds (60)
   --from N        first seed (default: from the current time)
   --seed N        run one seed twice and compare the traces
   --nodes N       number of initial nodes (default: random)
-  --machine M     model or sqlite (model)
-  --protocol P    raft, or chain for a chain beside the cluster's group (raft)
+  --machine M     state machine: model or sqlite (model)
+  --protocol P    raft or chain; chain adds a second group that uses chain replication (raft)
   --shrink        minimize a failing plan
   --replay FILE   run a saved plan
   --mutation M    inject one deliberate bug
-  --mutations     find every deliberate bug
-  --workers N     processes (2)
-  --nightly       a counter of zero is a failure
+  --mutations     check that the simulator detects every deliberate bug
+  --workers N     number of worker processes (2)
+  --nightly       fail if any coverage counter stays at zero
   --verbose       print every event`;
 
 /** Parses the command line. @throws {TypeError} if an option is invalid */

@@ -32,7 +32,7 @@ export class Oracle {
         const said = machine.answer(question);
         if (sameResult(expected, said)) continue;
         const asked = JSON.stringify(question);
-        return `${asked} gives ${JSON.stringify(said)} instead of ${JSON.stringify(expected)}`;
+        return `${asked} returns ${JSON.stringify(said)} instead of ${JSON.stringify(expected)}`;
       }
     } catch (error) {
       if (!(error instanceof DamagedError)) throw error;

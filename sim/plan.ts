@@ -7,7 +7,7 @@ import type { SyncMode } from '../src/storage/sync-policy.ts';
 import { drawFaults } from './plan-faults.ts';
 import { Chance, type Draw, STREAM } from './random.ts';
 
-/** A node by its number, or the node that has this position when the fault strikes. */
+/** A node, given by its number or by the role that it has when the fault is injected. */
 export type Target = number | 'leader' | 'head' | 'middle' | 'tail';
 
 /** A fault or an operator action. Times are virtual milliseconds. */

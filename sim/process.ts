@@ -223,7 +223,7 @@ export class NodeProcess {
           this.#takePart(id, replica);
           mutation?.core?.(replica.raft, node);
           mutation?.replica?.(replica, node);
-          must(this.#host, () => 'There is no node').whenConfigured(() => {
+          must(this.#host, () => 'The node has not started').whenConfigured(() => {
             for (const participant of node.participants)
               if (participant !== main) this.#enter(participant, replica);
           });
@@ -243,7 +243,7 @@ export class NodeProcess {
 
   /** Joins an additional group, which has the same founders as the cluster. */
   #enter(participant: Participant, cluster: Replica): void {
-    const { groups, chains, founders } = must(this.#host, () => 'There is no node');
+    const { groups, chains, founders } = must(this.#host, () => 'The node has not started');
     const group = participant.group.id;
     const { chain } = participant.group;
     chain?.attach(chains, cluster, this.clock);
@@ -349,7 +349,7 @@ export class NodeProcess {
     };
   }
 
-  /** A logger that counts what recovery found. */
+  /** Returns a logger that counts the problems reported by journal recovery. */
   #findings(): Logger {
     const { count, trace } = this.#around;
     const warn: LogLine = (message, fields) => {

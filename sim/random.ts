@@ -44,7 +44,7 @@ export class Chance {
     return hash >>> 0;
   }
 
-  /** Returns an independent generator for (stream, a), unaffected by other generators. */
+  /** Returns an independent random generator for the given stream id and key `a`. */
   stream(stream: StreamId, a: number): Draw {
     return new Draw(this, stream, a);
   }
@@ -77,7 +77,7 @@ export class Draw implements Random {
     return low + this.below(high - low);
   }
 
-  /** True in `percent` of 100 cases. */
+  /** Returns true with a probability of `percent` / 100. */
   percent(percent: number): boolean {
     return this.below(10_000) < percent * 100;
   }

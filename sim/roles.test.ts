@@ -17,6 +17,9 @@ test('two data nodes and a witness lose nothing, whichever has the end of the lo
     }),
   );
   const { witnessTransfers } = expectHolds(plans);
-  assert.ok(witnessTransfers >= 3, `a witness handed over ${witnessTransfers} times`);
+  assert.ok(
+    witnessTransfers >= 3,
+    `a witness transferred leadership only ${witnessTransfers} times`,
+  );
   expectFinds('witness-leads', plans);
 });

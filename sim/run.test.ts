@@ -59,7 +59,7 @@ test('shrink() returns a short plan with the same failure', () => {
   assert.ok(before.failure !== null);
   const { plan: small, report } = shrink(plan, { mutation }, 60);
   assert.equal(report.failure?.invariant, before.failure.invariant);
-  assert.ok(small.faults.length <= 4, `${small.faults.length} faults are left`);
+  assert.ok(small.faults.length <= 4, `${small.faults.length} faults remain after shrinking`);
 });
 
 test('shrink() lets a smaller plan break the same rule on another node, at another entry', () => {
@@ -68,5 +68,8 @@ test('shrink() lets a smaller plan break the same rule on another node, at anoth
   const plan = drawPlan(2, { nodes: 3 });
   const { plan: small, report } = shrink(plan, { mutation });
   assert.equal(report.failure?.invariant, 'I8');
-  assert.ok(small.faults.length <= 3, `${small.faults.length} of ${plan.faults.length} are left`);
+  assert.ok(
+    small.faults.length <= 3,
+    `${small.faults.length} of ${plan.faults.length} faults remain after shrinking`,
+  );
 });

@@ -43,7 +43,7 @@ export interface Report {
 
 /** Why a run ended early. */
 export interface Failure {
-  /** Such as `I1`; `crash` for an assertion or exception of the code under test. */
+  /** The id of the violated invariant, such as `I1`, or `crash` if the code under test threw. */
   readonly invariant: string;
   readonly message: string;
   readonly at: number;
@@ -125,7 +125,7 @@ class Run {
 
   #liveness(): void {
     const { events, setup, groups } = this.#cluster;
-    this.#cluster.trace(-1, '**', 'everything is healed');
+    this.#cluster.trace(-1, '**', 'all faults have ended');
     this.#nemesis.heal();
     // Keep all groups loaded: waking one can change its leader and fail the stability check.
     for (const group of groups) {

@@ -1,7 +1,7 @@
 /**
  * Makes a failing plan small enough to read: fewer faults (ddmin, Zeller and Hildebrandt 2002), a
- * shorter run, fewer clients, no spare nodes. Decisions are counter-based, so that what is left
- * behaves as before; a smaller plan counts when it breaks the same invariant.
+ * shorter run, fewer clients, no spare nodes. Removing one part does not change the random
+ * decisions of the others. A smaller plan is accepted if it violates the same invariant.
  */
 import type { Fault, Plan, Setup } from './plan.ts';
 import { type Report, run, type RunOptions } from './run.ts';

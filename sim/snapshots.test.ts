@@ -26,9 +26,9 @@ test('S1: a snapshot every few entries, and failover after failover, lose nothin
     ]),
   );
   const { compactions, snapshotsInstalled, elections } = expectHolds(plans);
-  assert.ok(compactions > 60, `${compactions} compactions`);
-  assert.ok(snapshotsInstalled >= 6, `${snapshotsInstalled} snapshots were installed`);
-  assert.ok(elections >= 8, `${elections} elections`);
+  assert.ok(compactions > 60, `only ${compactions} compactions`);
+  assert.ok(snapshotsInstalled >= 6, `only ${snapshotsInstalled} snapshots were installed`);
+  assert.ok(elections >= 8, `only ${elections} elections`);
   expectFinds('restore-nothing', plans);
 });
 
@@ -42,7 +42,7 @@ test('S3: a snapshot that arrives while entries are being applied replaces them 
     ]),
   );
   const { snapshotsInstalled } = expectHolds(plans);
-  assert.ok(snapshotsInstalled >= 4, `${snapshotsInstalled} snapshots were installed`);
+  assert.ok(snapshotsInstalled >= 4, `only ${snapshotsInstalled} snapshots were installed`);
   expectFinds('restore-nothing', plans);
 });
 
@@ -59,8 +59,8 @@ test('S6: a snapshot taken while another is being sent does not mix with it', ()
     ]),
   );
   const { snapshotsSent, snapshotsInstalled } = expectHolds(plans);
-  assert.ok(snapshotsSent >= 6, `${snapshotsSent} snapshots were made`);
-  assert.ok(snapshotsInstalled >= 6, `${snapshotsInstalled} snapshots were installed`);
+  assert.ok(snapshotsSent >= 6, `only ${snapshotsSent} snapshots were made`);
+  assert.ok(snapshotsInstalled >= 6, `only ${snapshotsInstalled} snapshots were installed`);
   expectFinds('snapshot-index-ahead', plans);
 });
 
@@ -72,7 +72,7 @@ test('S7: applied index and data go back together when the power fails', () => {
     ]),
   );
   const { powerLosses } = expectHolds(plans.slice(0, 2));
-  assert.ok(powerLosses > 15, `${powerLosses} power losses`);
+  assert.ok(powerLosses > 15, `only ${powerLosses} power losses`);
   expectFinds('applied-index-before-data', plans);
   expectFinds('applied-index-after-data', plans);
 });
@@ -94,7 +94,7 @@ test('S8: a slow link and a log that is compacted while a snapshot is sent still
     ]),
   );
   const { snapshotsInstalled, compactions } = expectHolds(plans);
-  assert.ok(snapshotsInstalled >= 3, `${snapshotsInstalled} snapshots were installed`);
-  assert.ok(compactions > 100, `${compactions} compactions`);
+  assert.ok(snapshotsInstalled >= 3, `only ${snapshotsInstalled} snapshots were installed`);
+  assert.ok(compactions > 100, `only ${compactions} compactions`);
   assert.equal(expectFinds('forget-snapshots', plans).failure?.invariant, 'I12');
 });

@@ -74,7 +74,7 @@ export function soak(options: SimOptions, onFailure: (report: Report) => void): 
         (options.machine === 'sqlite' || !SQLITE_ONLY.has(name)) &&
         !(options.protocol === 'chain' ? RAFT_ONLY : CHAIN_ONLY).includes(name);
       const never = COUNTERS.filter((name) => coverage[name] === 0 && isPossible(name));
-      if (never.length > 0) console.log(`never seen: ${never.join(' ')}`);
+      if (never.length > 0) console.log(`coverage events that never occurred: ${never.join(' ')}`);
       if (options.nightly && never.length > 0) process.exitCode = 1;
     });
     child.send(order);

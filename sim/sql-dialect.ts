@@ -56,7 +56,7 @@ export function sqlOf(
   op: Op,
   { isLong, serial }: { readonly isLong: boolean; readonly serial: number },
 ): Work {
-  if (!isWrite(op)) throw new TypeError(`${op.kind} changes nothing`);
+  if (!isWrite(op)) throw new TypeError(`${op.kind} is not a write operation`);
   const texts = isLong ? [LARGE, ...SQL[op.kind]] : SQL[op.kind];
   const statements = texts.map((sql, i): Statement => {
     const positional = i === texts.length - 1 ? parametersOf(op) : [];

@@ -126,7 +126,7 @@ class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
       },
     });
     this.#around = around;
-    const versions = must(work.versions, () => 'No page versions');
+    const versions = must(work.versions, () => 'The page versions are not initialized');
     this.#versions = versions;
     this.#begin = () => beginRead(versions, main);
     work.onRead = () => {
@@ -194,7 +194,10 @@ class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
       // The history may be unreadable after disk corruption.
       if (part === null) return null;
       for (const { index, bytes } of part.records) {
-        assert((records.at(-1)?.index ?? 0) < index, () => `Entry ${index} comes twice`);
+        assert(
+          (records.at(-1)?.index ?? 0) < index,
+          () => `Entry ${index} appears twice in the change history`,
+        );
         records.push({ index, digest: digestOf(bytes) });
       }
       if (part.through === at) return { after: after ?? 0, records };
@@ -251,7 +254,7 @@ class WorkInTime implements LongWork {
   }
 
   backup(): never {
-    throw new Error('A backup needs a thread');
+    throw new Error('The simulator does not support backups');
   }
 
   close(): Promise<void> {
@@ -262,7 +265,9 @@ class WorkInTime implements LongWork {
     later(this.#around, () => {
       let result: T;
       try {
-        this.#runner ??= this.#make(must(this.versions, () => 'No page versions'));
+        this.#runner ??= this.#make(
+          must(this.versions, () => 'The page versions are not initialized'),
+        );
         result = job(this.#runner);
       } catch (error) {
         settle.reject(failureOf(error));

@@ -25,9 +25,12 @@ test('L9: lost and misdirected writes are detected and repaired from other nodes
     ]),
   );
   const { damagedTails, recoveringStarts, recoveringExits, refusedStarts } = expectHolds(plans);
-  assert.ok(damagedTails >= 6, `${damagedTails} were found`);
-  assert.ok(recoveringStarts + refusedStarts >= 4, `${recoveringStarts} recovered`);
-  assert.ok(recoveringExits >= 4, `${recoveringExits} were whole again`);
+  assert.ok(damagedTails >= 6, `only ${damagedTails} damaged log tails were detected`);
+  assert.ok(
+    recoveringStarts + refusedStarts >= 4,
+    `only ${recoveringStarts} nodes started in recovery mode`,
+  );
+  assert.ok(recoveringExits >= 4, `only ${recoveringExits} nodes completed recovery`);
 });
 
 /**
@@ -66,9 +69,9 @@ test('L13: a cluster-wide power loss under load loses no acknowledged write', ()
   // SIM_BLACKOUTS=1000 takes an hour.
   const plans = seeds(Number(process.env['SIM_BLACKOUTS'] ?? 3), blackout);
   const { powerLosses, tornTails, recoveringStarts } = expectHolds(plans);
-  assert.ok(powerLosses >= plans.length * 15, `${powerLosses} power losses`);
-  assert.ok(tornTails > 0, 'no tail was torn');
-  assert.equal(recoveringStarts, 0, 'a crash alone left doubts');
+  assert.ok(powerLosses >= plans.length * 15, `only ${powerLosses} power losses`);
+  assert.ok(tornTails > 0, 'no power loss left a half-written record');
+  assert.equal(recoveringStarts, 0, 'a crash without corruption put a node into recovery mode');
   expectFinds('skip-sync', plans.slice(0, 3));
 });
 
@@ -80,7 +83,7 @@ test('L14: a node that lost everything is refused, and comes back once it was re
   assert.equal(refused.failure, null, refused.failure?.message);
   assert.equal(refused.coverage.refusedIdentities, 1);
   assert.equal(refused.coverage.learnersPromoted, 0);
-  // The documented way: remove it, and add it again with its empty data directory.
+  // The documented procedure: remove the node, then add it again with an empty data directory.
   const { refusedIdentities, removals, learnersPromoted } = expectHolds([
     plan([
       wiped,
@@ -90,7 +93,7 @@ test('L14: a node that lost everything is refused, and comes back once it was re
   ]);
   assert.equal(refusedIdentities, 1);
   assert.equal(removals, 1);
-  assert.ok(learnersPromoted > 0, 'it is no voter again');
+  assert.ok(learnersPromoted > 0, 'the wiped node did not become a voter again');
   expectFinds('admit-anyone', seeds(12, lostWritesByWipe));
 });
 

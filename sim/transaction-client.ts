@@ -15,7 +15,8 @@ export function runTransaction(
 ): void {
   const go = (body: Uint8Array, transaction: string | null): void => {
     const next = steps.next(body);
-    if (next.done === true) throw new Error(`The transaction for ${op.kind} has no end`);
+    if (next.done === true)
+      throw new Error(`The transaction for ${op.kind} ran out of requests before it ended`);
     const isLast = next.value.some((text) => text === 'COMMIT' || text === 'ROLLBACK');
     const step: Step = { texts: next.value, op: isLast ? op : null };
     const work = workOfStep(step);

@@ -45,15 +45,15 @@ export class Truth {
     if (known.hash !== hash) {
       throw new Violation(
         'I3',
-        `Log Matching: ${where} holds another entry (${entry.term},${entry.index}) than ` +
-          'was seen before',
+        `Log Matching: ${where} has an entry at index ${entry.index}, term ${entry.term}, ` +
+          'that differs from an entry seen earlier with the same index and term',
       );
     }
     if (known.previous !== previous) {
       throw new Violation(
         'I3',
-        `Log Matching: before (${entry.term},${entry.index}) ${where} has term ${previous}, ` +
-          `elsewhere it was ${known.previous}`,
+        `Log Matching: on ${where}, entry ${entry.index} of term ${entry.term} follows ` +
+          `term ${previous}, but in another log it follows term ${known.previous}`,
       );
     }
   }
@@ -69,7 +69,7 @@ export class Truth {
       throw new Violation(
         'I5',
         `State Machine Safety: ${where} commits an entry of term ${decided.term} at ` +
-          `${index}, where one of term ${known.term} was committed`,
+          `index ${index}, where one of term ${known.term} was committed`,
       );
     }
   }
@@ -97,14 +97,15 @@ export class Truth {
 
   /** Checks I5: all nodes have the same state digest at a given index. */
   agree(index: Index, digest: string, where: string): void {
-    // Entries that are not for the machine leave the digest as it is.
+    // Entries that the state machine does not apply leave the digest unchanged.
     let at = index;
     while (at > 0 && !this.#digests.has(at)) at--;
     const known = this.#digests.get(at);
     if (known === undefined || known === digest) return;
     throw new Violation(
       'I5',
-      `State Machine Safety: ${where} has digest ${digest} at ${index}, others have ${known}`,
+      `State Machine Safety: ${where} has digest ${digest} at index ${index}, but other ` +
+        `nodes have ${known}`,
     );
   }
 

@@ -39,7 +39,7 @@ export interface CoreView {
 /** The status fields of a core that are cheap to read. */
 export type CoreSummary = Pick<CoreView, 'role' | 'term' | 'commit' | 'config'>;
 
-/** One node as the invariants see it; outlives its processes. */
+/** The state of one node that the invariants track. It survives process restarts. */
 export interface WatchedNode {
   readonly number: number;
   readonly id: NodeId;
@@ -66,7 +66,7 @@ export interface WatchedNode {
   owed: number;
 }
 
-/** The world as the invariants see it. */
+/** The state of the simulation that the invariants can inspect. */
 export interface World {
   readonly nodes: readonly WatchedNode[];
   readonly truth: Truth;
@@ -87,7 +87,7 @@ export interface Found {
 /** A rule that must hold at every step. Every method is optional; none may change anything. */
 export interface Invariant {
   readonly id: string;
-  /** A core hands a write to its journal. `node.handed` does not have it yet. */
+  /** Called when a core passes a write to its journal, before it is added to `node.handed`. */
   onWrite?(world: World, node: WatchedNode, journalWrite: JournalWrite): void;
   /** The journal reported a write as durable. `node.durable` already includes it. */
   onDurable?(world: World, node: WatchedNode, write: Write): void;
@@ -150,7 +150,7 @@ export interface AppliedRange {
   readonly digest: string;
 }
 
-/** A start from a disk that was used before. */
+/** Describes a process start on a disk that already has data. */
 export interface Restart {
   readonly found: Found | null;
   readonly pending: readonly Write[];

@@ -113,6 +113,9 @@ export function watchMachine(
 }
 
 function lastOf({ replica }: Participant): Place {
-  const { core: raft } = must(replica, () => 'A machine works without a replica');
+  const { core: raft } = must(
+    replica,
+    () => 'The state machine was used before its replica was created',
+  );
   return { index: raft.last, term: raft.currentTerm };
 }

@@ -32,7 +32,9 @@ import {
 } from './watch.ts';
 import { isOfCore } from './wire.ts';
 
-/** The core's full status is read once per this many drains, even if nothing seems changed. */
+/**
+ * The core's full status is read once per this many `onDrained` calls, even if it looks unchanged.
+ */
 const LOOK_EVERY = 16;
 
 /** Dispatches events to the invariants, the trace and the coverage counters. */
@@ -92,8 +94,8 @@ export class Watch {
   }
 
   /**
-   * Called after the core's effects were carried out, when its log equals `handed`. At other times
-   * the core may have changes that it has not emitted yet.
+   * Called after the core's effects were carried out, when all its log changes have been passed to
+   * the journal. At other times the core may have changes that it has not emitted yet.
    */
   onDrained(node: Participant): void {
     const { replica, watched } = node;

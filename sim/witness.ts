@@ -39,9 +39,9 @@ export function requireWitness(history: History, log: ExecutedLog): Model {
   if (stray === undefined) return model;
   throw new Violation(
     'I10',
-    `Witness: client ${stray.client} was answered ${JSON.stringify(stray.result)} for ` +
-      `${JSON.stringify(stray.op)} by a state that was dropped: nothing of it is committed at ` +
-      `${stray.index}, the log ends at ${log.commit}`,
+    `Witness: client ${stray.client} received ${JSON.stringify(stray.result)} for ` +
+      `${JSON.stringify(stray.op)} from a state that was never committed (response index ` +
+      `${stray.index}, commit index ${log.commit})`,
   );
 }
 
@@ -51,9 +51,9 @@ function requireResult(record: Record, index: Index, expected: OpResult): void {
   if ((record.index === index || isRepeated) && sameResult(expected, record.result)) return;
   throw new Violation(
     'I10',
-    `Witness: client ${record.client} was answered ${JSON.stringify(record.result)} for ` +
-      `${JSON.stringify(record.op)} at ${record.index}; the log says ${JSON.stringify(expected)} ` +
-      `at ${index}`,
+    `Witness: client ${record.client} received ${JSON.stringify(record.result)} for ` +
+      `${JSON.stringify(record.op)} at index ${record.index}, but replaying the log returns ` +
+      `${JSON.stringify(expected)} at index ${index}`,
   );
 }
 
@@ -85,9 +85,10 @@ function requireRealTime(answered: readonly Record[], log: ExecutedLog): void {
     if (!mustExceed && index === highest.index) continue;
     throw new Violation(
       'I10',
-      `Witness: client ${record.client}'s ${record.op.kind} (${record.level}) called at ` +
-        `${record.calledAt.toFixed(2)} on n${record.node + 1} was served at ${record.index}, but ` +
-        `client ${highest.client}'s ${highest.op.kind} had returned ${highest.index} at ` +
+      `Witness: client ${record.client}'s ${record.op.kind} (${record.level}) called at time ` +
+        `${record.calledAt.toFixed(2)} on n${record.node + 1} saw index ${record.index}, but ` +
+        `client ${highest.client}'s ${highest.op.kind} had returned index ` +
+        `${highest.index} at time ` +
         highest.returnedAt.toFixed(2),
     );
   }

@@ -40,7 +40,7 @@ export const reads: Part = {
       ]),
     );
     const messages = formatTable(
-      ['peer messages per read', ...MODES, 'CRAQ: tail questions per read', 'CRAQ: dirty'],
+      ['peer messages per read', ...MODES, 'CRAQ: version queries per read', 'CRAQ: dirty'],
       ROWS.map((row) => [
         nameOf(row),
         ...MODES.map((mode) => peerMessagesPerRead(capped({ ...row, mode })).toFixed(3)),
@@ -84,9 +84,9 @@ export const mix: Part = {
         'CRAQ reads/s',
         'tail only',
         'dirty',
-        'questions per read',
+        'version queries per read',
         'uncapped: dirty',
-        'dirty reads per question',
+        'dirty reads per version query',
       ],
       [
         ...rows.map(({ name, craq, tail, uncapped: { dirtyShare, questionsPerRead } }) => [

@@ -9,7 +9,10 @@ const UPDATE = 'UPDATE object SET version = version + 1, value = hex(randomblob(
 const FOUND = Buffer.from('"values":[[');
 const CHANGED = Buffer.from('"rows_affected":1');
 
-/** A connection that sends one request at a time. Each resolves with an error text, or null. */
+/**
+ * A connection that sends one request at a time. A request resolves with an error message, or with
+ * null on success.
+ */
 export interface Client extends Disposable {
   read(): Promise<string | null>;
   /** If `version` is given, the write is a test-and-set. */

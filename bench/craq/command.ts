@@ -17,19 +17,22 @@ const PARTS: Readonly<Record<string, Part>> = { reads, mix, uncapped, writes, la
 const NAMES = [...Object.keys(PARTS), 'recovery'];
 const DOCS = path.join(import.meta.dirname, '../../docs');
 const CAP = 200;
-/** With a lower cap, a measurement contains too few batches of responses. */
+/** The lowest allowed `--cap`. Below it, a measurement contains too few batches of responses. */
 const CAP_MIN = 100;
-/** Below this cap, timers are slowed so that heartbeats and leases use the same fraction of it. */
+/**
+ * Below this many messages per second, timers are slowed in proportion, so that heartbeats and
+ * leases still use the same fraction of a node's rate limit.
+ */
 const REAL_TIME_CAP = 1000;
 
 /** The output of `craq --help`. */
 export const CRAQ_HELP: string = `npm run bench -- craq [options]
 
   --parts LIST  any of ${NAMES.join(', ')} (all)
-  --cap N       messages that a capped node handles per second (${CAP}); below ${REAL_TIME_CAP},
-                its timers are slower in proportion
+  --cap N       rate limit of each node, in messages per second (${CAP}); below ${REAL_TIME_CAP},
+                the nodes' timers are slowed in proportion
   --write       replace the tables and plots of these parts in docs/craq.md
-  --assert      exit with 1 when a target is missed, or the machine was too busy to tell
+  --assert      exit with 1 when a target is missed, or the machine was too busy to measure it
 `;
 
 /** The parsed command line, with defaults filled in. */
@@ -90,7 +93,9 @@ export async function runCraq(options: CraqOptions, signal: AbortSignal): Promis
       publish(name, { ...section, text: `${section.text}\n\n<sub>${conditions}</sub>` });
   }
   if (runs.some((run) => results(run).isDisturbed))
-    console.log('\n† The machine was the limit, not the cap. Stop other work, or lower --cap.');
+    console.log(
+      '\n† The machine was too slow to reach the rate limit. Stop other work, or lower --cap.',
+    );
   for (const miss of misses) console.error(`NOT MET: ${miss}`);
   console.log(`\n${process.uptime().toFixed(0)} s`);
   return options.assert && misses.length > 0 ? 1 : 0;
@@ -100,7 +105,8 @@ function publish(name: string, { text, plot }: Section): void {
   const file = path.join(DOCS, 'craq.md');
   const page = readFileSync(file, 'utf8');
   const place = new RegExp(`(?<=<!-- ${name} -->\n).*?(?=<!-- end -->)`, 's');
-  if (!place.test(page)) throw new Error(`Cannot update ${file}: it lacks <!-- ${name} -->`);
+  if (!place.test(page))
+    throw new Error(`Cannot update ${file}: it lacks the marker <!-- ${name} -->`);
   const image = `plots/craq-${name}.svg`;
   mkdirSync(path.join(DOCS, 'plots'), { recursive: true });
   if (plot !== undefined) writeFileSync(path.join(DOCS, image), plot);

@@ -11,7 +11,7 @@ import { ask, itemAt, type Testbed } from './testbed.ts';
 const CLIENTS = 50;
 const DIRTYING_WRITERS = 8;
 const WARM_UP_MS = 400;
-/** A node that uses less than this fraction of its cap was limited by something else. */
+/** A node that uses less than this fraction of its rate limit had a different bottleneck. */
 const BUSY_MIN = 0.98;
 /** Above this write percentage, readers wait for the head, so only the head must reach its cap. */
 const READ_BOUND_PERCENT = 5;
@@ -69,7 +69,8 @@ export async function measure(
   if (failures.length > 0) throw new Error(`A request failed: ${failures[0]}`);
   const after = await readCounters(members);
   const version = await readVersion(itemAt(members, -1));
-  if (version !== state.version) throw new Error(`The version is ${version}, not ${state.version}`);
+  if (version !== state.version)
+    throw new Error(`The object has version ${version}, expected ${state.version}`);
   const nodes = members.flatMap((member) => {
     const used = usage.get(member);
     return used ? [{ ...used, isReader: plans.some(({ node }) => node === member) }] : [];

@@ -10,7 +10,10 @@ import { type Panel, plot } from './plot.ts';
 import type { Section } from './run.ts';
 import { type Context, itemAt, Testbed } from './testbed.ts';
 
-/** Outages depend on the timeouts, so this benchmark uses the defaults and a matching cap. */
+/**
+ * The rate limit per node. Outages depend on the timeouts, so this benchmark uses the default
+ * timeouts and a rate limit that suits them.
+ */
 const CAP = 400;
 const WARM_UP_REQUESTS = 20;
 const BEFORE_MS = 1000;
@@ -55,7 +58,8 @@ export async function recovery(context: Context): Promise<Section> {
       writes.filter((ms) => ms >= -BEFORE_MS && ms < 0).length < WRITES_BEFORE_MIN;
     const isOpen = Math.round(AFTER_MS - (writes.at(-1) ?? 0)) >= longestGapMs(writes);
     const verdict = longestGapMs(writes) <= limitMs ? 'met' : isDisturbed ? 'unknown' : 'missed';
-    if (verdict !== 'met') misses.push(`write outage of ${limitMs} ms (${name}): ${verdict}`);
+    if (verdict !== 'met')
+      misses.push(`write outage target of ${limitMs} ms (${name}): ${verdict}`);
     rows.push([
       name,
       `${isOpen ? 'over ' : ''}${longestGapMs(writes)} ms`,
@@ -126,7 +130,8 @@ async function observe(
   stack.dispose();
   await Promise.all([...reading, writing, testbed.setCap(0)]);
   const found = (await readVersion(survivor)) - version;
-  if (!(found >= writes.length)) throw new Error(`Found ${found} of ${writes.length} writes`);
+  if (!(found >= writes.length))
+    throw new Error(`Only ${found} of ${writes.length} acknowledged writes survived the kill`);
   const shift = (timesMs: readonly number[]): number[] => timesMs.map((ms) => ms - killedMs);
   return { reads: shift(reads), writes: shift(writes), failedWrites: shift(failedWrites) };
 }

@@ -32,7 +32,7 @@ export interface Sample {
   readonly reads: Rate;
   readonly writes: Rate;
   readonly seconds: number;
-  /** The head or leader comes first. */
+  /** The usage of each node, starting with the head or leader. */
   readonly nodes: readonly (Usage & { readonly isReader: boolean })[];
   readonly dirtyShare: number;
   readonly questionsPerRead: number;

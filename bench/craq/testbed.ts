@@ -23,7 +23,7 @@ export interface Context {
   readonly signal: AbortSignal;
 }
 
-/** A cluster of nodes that can be capped. Its only database has one object of 500 bytes. */
+/** A cluster whose nodes can be rate-limited. Its only database has one object of 500 bytes. */
 export class Testbed implements AsyncDisposable {
   readonly nodes: readonly NodeSpec[];
   readonly context: Context;
@@ -137,6 +137,7 @@ export function ask({ http }: NodeSpec): { readonly url: string; readonly timeou
 /** Like `items.at(index)`, but throws if there is no such item. */
 export function itemAt<T>(items: readonly T[], index: number): T {
   const item = items.at(index);
-  if (item === undefined) throw new Error(`There is no item ${index} among ${items.length}`);
+  if (item === undefined)
+    throw new Error(`Index ${index} is outside a list of ${items.length} items`);
   return item;
 }

@@ -40,7 +40,7 @@ export class AnswerReader {
 function parseAnswer(bytes: Buffer): Answer | null {
   const headerEnd = bytes.indexOf(BLANK_LINE);
   if (headerEnd < 0) {
-    if (bytes.length > HEADER_BYTES_MAX) throw new Error('The header of the response does not end');
+    if (bytes.length > HEADER_BYTES_MAX) throw new Error('The response header is too large');
     return null;
   }
   const head = bytes.toString('latin1', 0, headerEnd);
@@ -79,5 +79,6 @@ function joinChunks(bytes: Buffer, start: number): Buffer | null {
 }
 
 function refuseSurplus(bytes: Buffer, end: number): void {
-  if (bytes.length > end) throw new Error(`${bytes.length - end} bytes follow the response`);
+  if (bytes.length > end)
+    throw new Error(`${bytes.length - end} unexpected bytes follow the response`);
 }

@@ -54,7 +54,8 @@ export class Applications implements AsyncDisposable {
     measureMs: number,
   ): Promise<LibraryResult> {
     const answer = await this.#ask({ kind: 'measure', operation, callers, measureMs });
-    if (answer.kind !== 'measured') throw new Error(`The application answered ${answer.kind}`);
+    if (answer.kind !== 'measured')
+      throw new Error(`Unexpected response from the application: ${answer.kind}`);
     return answer.result;
   }
 
@@ -64,7 +65,8 @@ export class Applications implements AsyncDisposable {
 
   #ask(question: LibraryQuestion): Promise<LibraryAnswer> {
     const application = this.#applications[this.#leader];
-    if (application === undefined) throw new Error('Cannot measure the library: it has no leader');
+    if (application === undefined)
+      throw new Error('Cannot measure the library: the cluster has no leader');
     return ask(application, question);
   }
 }

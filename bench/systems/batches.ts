@@ -54,7 +54,10 @@ export async function openGrpc(
   const { grpc } = (await (await fetch(`${url}/status`)).json()) as { grpc: { addr: string } };
   const options = { 'grpc.enable_http_proxy': 0, 'grpc.max_receive_message_length': -1 };
   const client = new Client(grpc.addr, credentials.createInsecure(), options);
-  const batch = must(loadService(SQL_SERVICE)['Batch'], () => 'There is no method Batch');
+  const batch = must(
+    loadService(SQL_SERVICE)['Batch'],
+    () => 'The gRPC service has no Batch method',
+  );
   const { path, requestSerialize: encode, responseDeserialize: decode } = batch;
   const metadata = Metadata.fromHttp2Headers({ 'quorlite-database': name });
   const run = async (statements: readonly string[]): Promise<string[]> => {

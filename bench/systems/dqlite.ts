@@ -51,7 +51,7 @@ export class Dqlite implements AsyncDisposable {
     for (const untilMs = performance.now() + READY_MS; performance.now() < untilMs;) {
       const problem = problemOf('dqlite', this.#programs);
       if (problem?.includes('ENOENT') === true) {
-        throw new Error(`Cannot find ${BINARY}: install it, on Debian: apt install go-dqlite`);
+        throw new Error(`Cannot find ${BINARY}: install it (Debian: apt install go-dqlite)`);
       }
       if (problem !== null) throw new Error(problem);
       const cluster = await DqliteClient.clusterOf(node);

@@ -46,7 +46,8 @@ export async function compareRows(
       const missing = Number(person) < acknowledged.person || Number(batch) < acknowledged.batch;
       return found === wanted || (acknowledged.uncertain && !missing)
         ? null
-        : `${cluster.name} at ${urlOf(node)} holds ${found} rows, acknowledged were ${wanted}`;
+        : `${cluster.name} at ${urlOf(node)} has ${found} rows in the tables "person" and ` +
+            `"batch", but ${wanted} were acknowledged`;
     }),
   );
   return problems.filter((problem) => problem !== null);

@@ -51,14 +51,16 @@ export class PlainSqlite implements AsyncDisposable {
     measureMs: number,
   ): Promise<PlainResult> {
     const answer = await this.#ask({ kind: 'measure', operation, durability, measureMs });
-    if (answer.kind !== 'measured') throw new Error(`Plain SQLite answered ${answer.kind}`);
+    if (answer.kind !== 'measured')
+      throw new Error(`Unexpected response from plain SQLite: ${answer.kind}`);
     return answer.result;
   }
 
   /** Returns the row counts of the tables `person` and `batch`. */
   async count(durability: Durability): Promise<{ person: number; batch: number }> {
     const answer = await this.#ask({ kind: 'count', durability });
-    if (answer.kind !== 'counted') throw new Error(`Plain SQLite answered ${answer.kind}`);
+    if (answer.kind !== 'counted')
+      throw new Error(`Unexpected response from plain SQLite: ${answer.kind}`);
     return answer;
   }
 

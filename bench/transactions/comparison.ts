@@ -73,7 +73,11 @@ export class TransactionComparison implements AsyncDisposable {
     };
     return (['ours', 'dqlite'] as const)
       .filter((system) => sums[system] !== this.#committed[system])
-      .map((system) => `counters of ${system}: ${sums[system]}, not ${this.#committed[system]}`);
+      .map(
+        (system) =>
+          `the counters of ${system} add up to ${sums[system]}, but ` +
+          `${this.#committed[system]} increments were committed`,
+      );
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -41,7 +41,7 @@ export interface TransactionResult {
 /** The response of the worker process. */
 export type TransactionReport = TransactionResult | { readonly problem: string };
 
-/** Each worker has a counter of its own. */
+/** The maximum number of workers. Each increments its own counter row. */
 export const WORKERS_MAX = 16;
 export const COUNTERS: readonly string[] = [
   'CREATE TABLE counter (id INTEGER PRIMARY KEY, value INTEGER NOT NULL)',
@@ -50,10 +50,10 @@ export const COUNTERS: readonly string[] = [
 ];
 export const READ_COUNTER = 'SELECT value FROM counter WHERE id = ?';
 export const WRITE_COUNTER = 'UPDATE counter SET value = ? WHERE id = ?';
-/** The number of all transactions that were ever committed. */
+/** Sums the counters. The sum equals the number of committed transactions. */
 export const SUM_COUNTERS = 'SELECT sum(value) FROM counter';
 
-/** The pause before retrying a locked transaction. dqlite was fastest with it at 16 workers. */
+/** The pause before retrying a locked transaction. At 16 workers, this value suited dqlite best. */
 const LOCKED_MS = 40;
 
 /** Increments a counter in a transaction of three requests. @throws {LockedError} */

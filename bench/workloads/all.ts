@@ -33,7 +33,7 @@ export function selectRows(names: readonly string[], quick: boolean): Selection 
   const rows = [...WORKLOADS.map((each) => each.name), FAILOVER];
   for (const name of names) {
     if (rows.some((row) => begins(row, name))) continue;
-    throw new Error(`Cannot find rows for ${name}: choose from ${rows.join(', ')}`);
+    throw new Error(`No workload matches ${name}: choose from ${rows.join(', ')}`);
   }
   return {
     workloads: WORKLOADS.filter((each) => names.some((name) => begins(each.name, name))),

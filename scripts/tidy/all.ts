@@ -30,7 +30,10 @@ export const CHECKS: Readonly<Record<string, Check>> = {
   words: checkWords,
 };
 
-/** An exception: `// tidy-allow <check>: why this once`, on the line or right above it. */
+/**
+ * Matches a comment that suppresses a finding on its own line or the next: `// tidy-allow <check>:
+ * reason`.
+ */
 const ALLOW = /tidy-allow ([a-z]+)(?:: (\S.*))?/g;
 
 interface Allowed {
@@ -79,7 +82,7 @@ function judgeAllowed({ file, line, check, reason }: Allowed): Finding {
   const message =
     reason === undefined
       ? `tidy-allow ${check} needs a reason: "tidy-allow ${check}: why"`
-      : `tidy-allow ${check} allows nothing here: delete it`;
+      : `tidy-allow ${check} suppresses no finding: delete it`;
   return { file, line, message };
 }
 

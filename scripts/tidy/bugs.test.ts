@@ -19,7 +19,7 @@ test('checkBugs() passes when tests and the page name the same bugs', () => {
 
 test('checkBugs() refuses a bug that only a test names, and one that only the page has', () => {
   assert.deepEqual(findings('E1, R2'), [
-    'src/a.test.ts:2 say in docs/known-bugs.md what R2 is',
-    'docs/known-bugs.md:4 no test names L13: delete it, or name it in a title',
+    'src/a.test.ts:2 describe bug R2 in docs/known-bugs.md',
+    'docs/known-bugs.md:4 no test title cites bug L13: cite it, or delete this row',
   ]);
 });

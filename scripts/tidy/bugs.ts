@@ -21,8 +21,8 @@ export function checkBugs(repository: Repository): Finding[] {
       ),
     );
   return [
-    ...without(cited, rows, (bug) => `say in ${FILE} what ${bug} is`),
-    ...without(rows, cited, (bug) => `no test names ${bug}: delete it, or name it in a title`),
+    ...without(cited, rows, (bug) => `describe bug ${bug} in ${FILE}`),
+    ...without(rows, cited, (bug) => `no test title cites bug ${bug}: cite it, or delete this row`),
   ];
 }
 

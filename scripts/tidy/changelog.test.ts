@@ -40,11 +40,11 @@ const REFUSED: readonly (readonly [string, string, RegExp])[] = [
   ['# Changelog', '# Changes', /^1 begin with/],
   ['## 0.2.0 (unreleased)', '## Version 0.2', /^5 write a release/],
   ['## 0.1.0 (2026-11-21)', '## 0.1.0 (yesterday)', /^12 write a release/],
-  ['### Features', '### Added', /^7 the sections are/],
+  ['### Features', '### Added', /^7 unknown section: the sections are/],
   ['### Internals', '### Safety and performance', /^18 keep each section once/],
   ['- One room less.', 'One room less.', /^20 write one item per change/],
-  ['### Features', '', /^9 put an item into a section/],
-  ['What changed', '### Features\n\nWhat changed', /^3 put a section into a release/],
+  ['### Features', '', /^9 move this item under a section heading/],
+  ['What changed', '### Features\n\nWhat changed', /^3 move this section under a release heading/],
 ];
 
 for (const [good, bad, expected] of REFUSED) {

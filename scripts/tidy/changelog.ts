@@ -24,8 +24,9 @@ export function checkChangelog(repository: Repository): Finding[] {
       section = undefined;
     } else if (text.startsWith('### ')) {
       const name = text.slice(4);
-      if (!released) report('put a section into a release');
-      if (!SECTIONS.includes(name)) report(`the sections are ${SECTIONS.join(', ')}`);
+      if (!released) report('move this section under a release heading');
+      if (!SECTIONS.includes(name))
+        report(`unknown section: the sections are ${SECTIONS.join(', ')}`);
       else if (section !== undefined && SECTIONS.indexOf(name) <= SECTIONS.indexOf(section)) {
         report(`keep each section once and in this order: ${SECTIONS.join(', ')}`);
       }
@@ -33,7 +34,7 @@ export function checkChangelog(repository: Repository): Finding[] {
     } else if (released && !/^(?:- .*|  .*|)$/.test(text)) {
       report('write one item per change, beginning with "- "');
     } else if (released && section === undefined && text !== '') {
-      report('put an item into a section');
+      report('move this item under a section heading');
     }
   }
   return findings;

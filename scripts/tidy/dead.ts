@@ -27,7 +27,7 @@ export function checkDead(repository: Repository): Finding[] {
       file: path,
       line: 1,
       message: isTest(path)
-        ? 'no test runs this suite: call it from one, or delete it'
+        ? 'no test runs this suite: call it from a test, or delete it'
         : 'this file is never imported: use it, or delete it',
     }));
 }

@@ -69,9 +69,9 @@ function matchBrackets(code: string): Map<number, number> {
 }
 
 /**
- * The brace that opens a body after the return type at `from`, if there is one.
- *
- * A brace after an operator belongs to a type literal; one after a whole type opens the body.
+ * Returns the offset of the brace that opens a function body after the return type at `from`, if
+ * any. A brace after an operator starts a type literal; a brace after a complete type opens the
+ * body.
  */
 function skipType(
   code: string,

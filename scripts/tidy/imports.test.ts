@@ -19,7 +19,7 @@ test('checkImports() lets a layer import itself and the layers on its line', () 
 test('checkImports() refuses every other layer', () => {
   assert.deepEqual(findings('src/raft/x.ts', "\nimport '../storage/disk.ts';"), [
     'src/raft/x.ts:2: raft may not import storage: declare what it needs as an interface in ' +
-      'raft, or decide on a new edge in scripts/layers.ts',
+      'raft, or allow the import in scripts/layers.ts',
   ]);
   assert.equal(findings('src/db/x.ts', "import type { T } from '../storage/t.ts';").length, 1);
   assert.equal(findings('src/db/x.ts', "let t: import('../storage/t.ts').T;").length, 1);
@@ -58,7 +58,7 @@ test('LAYERS names only layers that are listed earlier', () => {
     assert.deepEqual(
       layer.imports.filter((other) => !above.includes(other)),
       [],
-      `${name} imports downwards`,
+      `${name} may import only layers listed before it`,
     );
   }
 });

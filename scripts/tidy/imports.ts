@@ -25,7 +25,7 @@ function checkFile(file: SourceFile): Finding[] {
     const message = specifier.startsWith('.')
       ? judgeOwn(name, allowed, resolveFrom(file.path, specifier))
       : layer.pure && !test
-        ? `${name} is pure and imports nothing but layers: pass in what it needs of '${specifier}'`
+        ? `${name} is pure and may not import '${specifier}': pass the dependency in as an argument`
         : undefined;
     return message === undefined ? [] : [{ file: file.path, line, message }];
   });
@@ -39,7 +39,7 @@ function judgeOwn(name: string, allowed: readonly string[], target: string): str
   if (allowed.includes(other)) return undefined;
   return (
     `${name} may not import ${other}: declare what it needs as an interface in ${name}, ` +
-    `or decide on a new edge in scripts/layers.ts`
+    `or allow the import in scripts/layers.ts`
   );
 }
 

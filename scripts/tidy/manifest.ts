@@ -16,7 +16,7 @@ export function readManifest(repository: Repository): Manifest {
   return file === undefined ? {} : (JSON.parse(file.text) as Manifest);
 }
 
-/** The source of each built file that `exports` names, with the subpath that names it. */
+/** Returns the subpath and the source file of each entry in the `exports` of package.json. */
 export function exportedSources(manifest: Manifest): { subpath: string; source: string }[] {
   return Object.entries(manifest.exports ?? {}).flatMap(([subpath, target]) =>
     (typeof target === 'string' ? [target] : Object.values(target)).map((path) => ({

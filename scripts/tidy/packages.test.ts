@@ -18,13 +18,13 @@ test('checkPackages() requires a source for every export, and says it once', () 
       './package.json': './package.json',
     },
   };
-  assert.deepEqual(findings(manifest), ['package.json:3: .: write src/index.ts']);
+  assert.deepEqual(findings(manifest), ['package.json:3: .: missing file src/index.ts']);
   assert.deepEqual(findings(manifest, { 'src/index.ts': '' }), []);
 });
 
 test('checkPackages() requires every bin file to exist', () => {
   const manifest = { bin: { quorlite: 'bin/quorlite.js' } };
-  assert.deepEqual(findings(manifest), ['package.json:3: quorlite: write bin/quorlite.js']);
+  assert.deepEqual(findings(manifest), ['package.json:3: quorlite: missing file bin/quorlite.js']);
   assert.deepEqual(findings(manifest, { 'bin/quorlite.js': '' }), []);
 });
 
@@ -40,7 +40,7 @@ test('checkPackages() rejects imports in src/ that are not dependencies', () => 
   const manifest = { dependencies: { '@a/b': '1.0.0' }, devDependencies: { c: '1.0.0' } };
   const text = "import '@a/b/sub';\nimport 'c';\nimport 'node:fs';\nimport './d.ts';";
   assert.deepEqual(findings(manifest, { 'src/cli/x.ts': text }), [
-    'src/cli/x.ts:2: c is not in the dependencies: users would not get it',
+    'src/cli/x.ts:2: c is not in the dependencies: npm would not install it for users',
   ]);
   assert.deepEqual(findings(manifest, { 'src/cli/x.test.ts': text, 'sim/x.ts': text }), []);
 });

@@ -15,10 +15,10 @@ function checkEntries(repository: Repository): Finding[] {
   const manifest = readManifest(repository);
   const missingExports = exportedSources(manifest)
     .filter(({ source }) => fileAt(repository, source) === undefined)
-    .map(({ subpath, source }) => inManifest(repository, subpath, `write ${source}`));
+    .map(({ subpath, source }) => inManifest(repository, subpath, `missing file ${source}`));
   const missingPrograms = Object.entries(manifest.bin ?? {})
     .filter(([, path]) => fileAt(repository, path) === undefined)
-    .map(([name, path]) => inManifest(repository, name, `write ${path}`));
+    .map(([name, path]) => inManifest(repository, name, `missing file ${path}`));
   return unique([...missingExports, ...missingPrograms]);
 }
 
@@ -44,7 +44,7 @@ function checkDeclared(repository: Repository): Finding[] {
         .map(({ name, line }) => ({
           file: file.path,
           line,
-          message: `${name} is not in the dependencies: users would not get it`,
+          message: `${name} is not in the dependencies: npm would not install it for users`,
         })),
     );
 }
@@ -59,7 +59,7 @@ function checkLockfile(repository: Repository): Finding[] {
             file: 'package-lock.json',
             line: i + 1,
             message:
-              'names a registry: run `npm install` in the checkout, whose .npmrc leaves it out',
+              'names a registry: run `npm install` in the checkout to remove the registry URLs',
           },
         ]
       : [],

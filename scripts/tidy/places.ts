@@ -4,11 +4,11 @@ import { type Finding, type Repository } from './repository.ts';
 const PLACES: readonly { readonly pattern: RegExp; readonly instead: string }[] = [
   {
     pattern: /\/(?:work|root|Users\/\w+|home\/\w+)\/(?=[\w.])/,
-    instead: 'names a folder of one machine: use a path inside the repository',
+    instead: 'names a machine-specific folder: use a path inside the repository',
   },
   {
     pattern: /\.\.\/shared(?![\w.-])|\bresearch\/[\w-]+\.md\b/,
-    instead: 'names a file outside the repository: say here what it says',
+    instead: 'names a file outside the repository: summarize its content instead',
   },
   {
     pattern: /:\/\/[^\s/'"]*?\b(?:registry|artifactory|nexus|verdaccio)[.:]/i,

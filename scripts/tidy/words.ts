@@ -18,12 +18,12 @@ const BANNED: readonly Banned[] = [
   },
   {
     pattern: /^\s*(?:private|protected|public)\s+[\w#*[]/gm,
-    instead: 'no private, protected or public: a member is #name or public',
+    instead: 'no private, protected or public: use #name for private members',
     part: 'code',
   },
   {
     pattern: /(?:[:<|&]|\bas|=>)\s*any\b(?!\s*[.(])|,\s*any\s*[,>]/g,
-    instead: 'no any: use unknown and narrow it',
+    instead: 'no any type: use `unknown` and narrow it',
     part: 'code',
   },
   {

@@ -14,8 +14,9 @@ const READ_MS = 0.5;
 const SAVE_MS = 2000;
 
 /**
- * The catalog's record of the chain. A layout takes an entry in the real log of the cluster's
- * group, and a node sees it when it has applied that entry. Only the SQL is left out.
+ * Simulates the catalog, which stores the chain's layout. Each layout change appends an entry to
+ * the real log of the main group, and a node sees the change once it has applied that entry. No SQL
+ * is executed.
  */
 export class SimulatedCatalog {
   policy: ChainPolicy;

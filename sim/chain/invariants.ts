@@ -27,7 +27,10 @@ function durablePrefix(catalog: SimulatedCatalog): Invariant {
         );
       const missing = lacking(world, before, durable, epoch);
       if (missing === null) return;
-      throw new Violation('I19', `${node.id} says that ${durable} is durable; ${missing} lacks it`);
+      throw new Violation(
+        'I19',
+        `${node.id} reports entry ${durable} as durable, but ${missing} has not stored it`,
+      );
     },
   };
 }
@@ -42,9 +45,10 @@ function onAllDisks(catalog: SimulatedCatalog): Invariant {
       if (commit <= checked || epoch === null) return;
       checked = commit;
       const layout = catalog.ofEpoch(epoch);
-      const text = `${node.id} commits ${commit} in epoch ${epoch}`;
-      if (layout === null) throw new Violation('I20', `${text}, which the catalog does not have`);
-      if (isShort(layout)) throw new Violation('I20', `${text}, which has too few members`);
+      const text = `${node.id} commits entry ${commit} in epoch ${epoch}`;
+      if (layout === null) throw new Violation('I20', `${text}, but the catalog has no such epoch`);
+      if (isShort(layout))
+        throw new Violation('I20', `${text}, but that epoch has too few members`);
       const missing = lacking(world, layout.order, commit, epoch);
       if (missing !== null) throw new Violation('I20', `${text}; ${missing} has not stored it`);
     },
@@ -89,7 +93,10 @@ function complete(catalog: SimulatedCatalog): Invariant {
       const term = committed[commit - 1]?.term ?? 0;
       const missing = lacking(world, [...nodes, ...order.slice(0, 1)], commit, term);
       if (missing === null) return;
-      throw new Violation('I22', `${missing} counts as complete, and lacks entry ${commit}`);
+      throw new Violation(
+        'I22',
+        `${missing} is eligible to be the head, but lacks committed entry ${commit}`,
+      );
     },
   };
 }

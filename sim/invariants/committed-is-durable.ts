@@ -46,12 +46,14 @@ function requireDurable(
       .filter(({ durable, tainted }) => tainted || durable.holds(index, term))
       .map(({ id }) => id),
   );
-  // One turn may commit under a configuration and then append the next, whose majorities overlap.
+  // In one turn, a leader may commit an entry and then append a new configuration, so accept a
+  // majority of either configuration.
   if (configs.some((config) => hasMajority(config, holders))) return;
   throw new Violation(
     'I6',
-    `Committed is durable: ${node.id} commits (${term},${index}), durable only on ` +
-      `${[...holders].join(' ') || 'no node'} of voters ${configs.at(-1)?.voters.join(' ')}`,
+    `Committed is durable: ${node.id} commits entry ${index} of term ${term}, stored on ` +
+      `${[...holders].join(' ') || 'no node'}, which is not a majority of the voters ` +
+      `${configs.at(-1)?.voters.join(' ')}`,
   );
 }
 

@@ -24,8 +24,8 @@ export function configurationSafety(): Invariant {
         if (before.index <= commit) continue;
         throw new Violation(
           'I9',
-          `${node.id} adds a configuration at ${entry.index} while the one at ${before.index} ` +
-            `is not committed (commit ${commit})`,
+          `${node.id} adds a configuration at index ${entry.index} while the one ` +
+            `at ${before.index} is not committed (commit index ${commit})`,
         );
       }
     },
@@ -35,8 +35,8 @@ export function configurationSafety(): Invariant {
       if (meet(before.config, after.config)) return;
       throw new Violation(
         'I9',
-        `${node.id} goes from ${show(before.config)} to ${show(after.config)}: two majorities ` +
-          `might not overlap`,
+        `${node.id} changes the configuration from ${show(before.config)} to ` +
+          `${show(after.config)}: two majorities might not overlap`,
       );
     },
   };
@@ -46,8 +46,8 @@ function requireOwnCommit(node: WatchedNode, core: CoreSummary, index: Index): v
   if (node.handed.termAt(core.commit) === core.term) return;
   throw new Violation(
     'I9',
-    `${node.id} adds a configuration at ${index} before an entry of its term ${core.term} is ` +
-      `committed (commit ${core.commit})`,
+    `${node.id} adds a configuration at index ${index} before an entry of its ` +
+      `term ${core.term} is committed (commit index ${core.commit})`,
   );
 }
 

@@ -24,7 +24,10 @@ export function requireConvergence(clients: Workload, insist: boolean): string |
   const missing = whatIsMissing(clients);
   if (missing === null || !insist) return missing;
   if (isUnavailable(group)) return 'unavailable';
-  throw new Violation('I12', `Convergence: after healing group ${group.id}: ${missing}`);
+  throw new Violation(
+    'I12',
+    `Convergence: group ${group.id} did not recover after all faults ended: ${missing}`,
+  );
 }
 
 /** Returns the group's current leadership; null if it has no leader. */
@@ -37,8 +40,8 @@ export function leadershipOf(group: SimulatedGroup): Leadership | null {
 }
 
 /**
- * Part of I12: without faults, the leader in `before` remains the leader. The exception is a
- * membership change that was already in progress, because it may demote the leader.
+ * Part of I12: checks that the leader has not changed since `before` was recorded. The exception is
+ * a membership change that was already in progress, because it may demote the leader.
  */
 export function requireStability(group: SimulatedGroup, before: Leadership | null): void {
   const after = leadershipOf(group);
@@ -46,17 +49,17 @@ export function requireStability(group: SimulatedGroup, before: Leadership | nul
   if (group.chain === null && before.participant.watched.core?.config !== before.config) return;
   throw new Violation(
     'I12',
-    `Stability: after healing term ${before.term} was followed by ${String(after?.term)} without ` +
-      'any fault',
+    `Stability: the term changed from ${before.term} to ${String(after?.term)} ` +
+      'although all faults had ended',
   );
 }
 
 function whatIsMissing({ group, waiting }: Workload): string | null {
   const { truth, participants } = group;
   const leader = group.leader();
-  if (leader?.watched.core === null || leader === null) return 'nobody leads';
+  if (leader?.watched.core === null || leader === null) return 'there is no leader';
   const { commit, config } = leader.watched.core;
-  if (commit < truth.commit) return `${leader.id} leads and has not committed everything`;
+  if (commit < truth.commit) return `the leader ${leader.id} has uncommitted entries`;
   const joining = group.chain?.newest?.joining.find(({ id }) =>
     participants.some((participant) => participant.id === id && !participant.node.retired),
   );
@@ -67,7 +70,8 @@ function whatIsMissing({ group, waiting }: Workload): string | null {
     const { life, machine, watched } = participant;
     const state = participant.isWitness ? participant.replica : machine;
     if (life === null || state === null) return `${id} is not running`;
-    if (state.applied !== commit) return `${id} has applied ${state.applied} of ${commit}`;
+    if (state.applied !== commit)
+      return `${id} has applied ${state.applied} of ${commit} committed entries`;
     if (machine !== null) truth.agree(commit, machine.digest, id);
     if (watched.owed > 0) return `${id} has ${watched.owed} pending requests`;
     if (watched.damaged) return `${id} is waiting for a snapshot to repair its state`;
@@ -75,7 +79,7 @@ function whatIsMissing({ group, waiting }: Workload): string | null {
   }
   const holders = participants.filter(({ replica }) => replica?.isOutside !== true);
   const difference = differenceOf(holders.map(({ machine }) => machine?.history() ?? null));
-  if (difference !== null) return `the changes of entry ${difference} are not the same everywhere`;
+  if (difference !== null) return `the changes of entry ${difference} differ between nodes`;
   const stray = participants.find(
     ({ life, node, watched }) =>
       life !== null && !node.retired && watched.core?.config.voters.length === 0,
@@ -104,7 +108,8 @@ function differenceOf(histories: readonly (KeptHistory | null)[]): Index | null 
 /** Whether disk corruption or permanently lost nodes have left the group without a majority. */
 function isUnavailable({ participants, chain }: SimulatedGroup): boolean {
   if (chain !== null) {
-    // A chain also stops if it loses its last complete node or falls below its minimum size.
+    // A chain also stops if it loses the last node that has all committed entries, or falls below
+    // its minimum size.
     const main = participants[0]?.node.participants[0]?.group;
     const { complete = [], order = [], joining = [], minimum = 0 } = chain.newest ?? {};
     const running = participants.filter(({ node, life }) => !node.retired && life !== null);

@@ -22,6 +22,9 @@ export function requireExactlyOnce(history: History, model: Model): void {
   const total = model.run({ kind: 'total' });
   const expected = ACCOUNTS * BALANCE_AT_START;
   if (total !== expected) {
-    throw new Violation('I11', `The bank holds ${String(total)} instead of ${expected}`);
+    throw new Violation(
+      'I11',
+      `The account balances add up to ${String(total)} instead of ${expected}`,
+    );
   }
 }

@@ -64,7 +64,8 @@ export function heardByQuorum(): Invariant {
       if (since <= 0 || isHeard(leadership, node.id, since)) return;
       throw new Violation(
         'I17',
-        `${node.id} leads term ${core.term} and has heard no quorum for ${TIMEOUTS_MAX} election ` +
+        `${node.id} leads term ${core.term} and has not heard from a quorum for ` +
+          `${TIMEOUTS_MAX} election ` +
           `timeouts`,
       );
     },

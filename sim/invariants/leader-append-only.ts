@@ -12,7 +12,7 @@ export function leaderAppendOnly(): Invariant {
       throw new Violation(
         'I2',
         `Leader Append-Only: ${node.id} leads term ${core.term} and replaces entry ` +
-          `${first.index} of ${handed.last}`,
+          `${first.index} of its own log, which ends at index ${handed.last}`,
       );
     },
   };

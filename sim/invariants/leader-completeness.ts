@@ -22,7 +22,7 @@ export function leaderCompleteness(): Invariant {
           'I4',
           `Leader Completeness: ${node.id} leads term ${after.term} without entry ${index} of ` +
             `term ${term}; it has term ${String(node.handed.termAt(index))} there, its log ends ` +
-            `at ${node.handed.last}, ${commit} are committed`,
+            `at ${node.handed.last}, and the commit index is ${commit}`,
         );
       }
     },

@@ -19,7 +19,7 @@ export function monotonicState(): Invariant {
       if (after.commit < before.commit) {
         throw new Violation(
           'I7',
-          `${node.id} goes back from commit ${before.commit} to ${after.commit}`,
+          `${node.id} goes back from commit index ${before.commit} to ${after.commit}`,
         );
       }
     },
@@ -29,7 +29,7 @@ export function monotonicState(): Invariant {
 function requireForward(node: WatchedNode, next: HardState): void {
   const { term, vote } = node.handed.hardState;
   if (next.term < term) {
-    throw new Violation('I7', `${node.id} writes term ${next.term} after ${term}`);
+    throw new Violation('I7', `${node.id} writes term ${next.term} after the higher term ${term}`);
   }
   if (next.term === term && vote !== null && next.vote !== vote) {
     throw new Violation(

@@ -62,14 +62,17 @@ function requireKept(node: WatchedNode, { pending }: Restart, found: Found): voi
   if (!states.some((state) => state.term === term && state.vote === vote)) {
     throw new Violation(
       'I8',
-      `${node.id} restarts with term ${term} and vote ${String(vote)}; durable were term ` +
+      `${node.id} restarts with term ${term} and vote ${String(vote)}, but had synced term ` +
         `${durable.hardState.term} and vote ${String(durable.hardState.vote)}`,
     );
   }
   const mark = found.mark?.index ?? 0;
   const marks = [durable.mark.index, ...pending.flatMap((write) => marksOf(write))];
   if (!marks.includes(mark)) {
-    throw new Violation('I8', `${node.id} restarts with a log after ${mark}, not ${marks[0]}`);
+    throw new Violation(
+      'I8',
+      `${node.id} restarts with a log that starts after index ${mark}, expected ${marks[0]}`,
+    );
   }
   if (pending.some(({ installed }) => installed?.index === mark)) return;
   const replacedFrom = Math.min(
@@ -81,8 +84,10 @@ function requireKept(node: WatchedNode, { pending }: Restart, found: Found): voi
     if (term === durable.termAt(index) || index >= replacedFrom) continue;
     throw new Violation(
       'I8',
-      `${node.id} restarts with ${term === null ? 'nothing' : `term ${term}`} at ${index}; ` +
-        `durable was term ${String(durable.termAt(index))}, up to ${durable.last}`,
+      `${node.id} restarts with ${term === null ? 'no entry' : `term ${term}`} ` +
+        `at index ${index}, ` +
+        `but its synced log had term ${String(durable.termAt(index))} there and ended at ` +
+        `index ${durable.last}`,
     );
   }
 }

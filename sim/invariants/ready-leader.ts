@@ -28,8 +28,8 @@ export function readyLeader(): Invariant {
       if (level !== 'weak' || version >= floor) return;
       throw new Violation(
         'I18',
-        `${node.id} answers a weak read in term ${term} from its state at ${version}; ${floor} ` +
-          'was committed before it was elected',
+        `${node.id} answers a weak read in term ${term} from its state at index ` +
+          `${version}, but entry ${floor} was committed before its election`,
       );
     },
   };

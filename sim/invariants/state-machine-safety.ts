@@ -16,8 +16,8 @@ export function stateMachineSafety(kind: Pick<MachineKind, 'baseOf' | 'digestOf'
         if (entry.index <= last || entry.index > through) {
           throw new Violation(
             'I5',
-            `State Machine Safety: ${node.id} applies ${entry.index} after ${last}, up to ` +
-              String(through),
+            `State Machine Safety: ${node.id} applies entry ${entry.index} after entry ` +
+              `${last}, in a range that ends at ${through}`,
           );
         }
         last = entry.index;
@@ -28,8 +28,8 @@ export function stateMachineSafety(kind: Pick<MachineKind, 'baseOf' | 'digestOf'
         if (base !== state) {
           throw new Violation(
             'I5',
-            `State Machine Safety: ${node.id} applies entry ${entry.index} of state ${base} to ` +
-              `state ${state}`,
+            `State Machine Safety: ${node.id} applies entry ${entry.index}, created for ` +
+              `state ${base}, to state ${state}`,
           );
         }
         state = kind.digestOf(entry.data);
@@ -38,7 +38,8 @@ export function stateMachineSafety(kind: Pick<MachineKind, 'baseOf' | 'digestOf'
       if (state === digest) return;
       throw new Violation(
         'I5',
-        `State Machine Safety: ${node.id} has digest ${digest} at ${through} instead of ${state}`,
+        `State Machine Safety: ${node.id} has digest ${digest} at index ${through} ` +
+          `instead of ${state}`,
       );
     },
   };

@@ -14,7 +14,7 @@ export class Comparisons {
     for (const { id, hash, error } of nodes) {
       if (hash === null) {
         if (error !== null && error !== '') continue;
-        throw new Violation('I16', `${id} reported neither a hash nor an error at ${index}`);
+        throw new Violation('I16', `${id} reported neither a hash nor an error at index ${index}`);
       }
       if (silent.has(id)) {
         throw new Violation('I16', `${id} was unavailable, but is reported with hash ${hash}`);
@@ -22,7 +22,10 @@ export class Comparisons {
       const held = known.get(index) ?? hash;
       known.set(index, held);
       if (held === hash) continue;
-      throw new Violation('I16', `${id} reports hash ${hash} at ${index}, others report ${held}`);
+      throw new Violation(
+        'I16',
+        `${id} reports hash ${hash} at index ${index}, others report ${held}`,
+      );
     }
   }
 }

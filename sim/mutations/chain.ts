@@ -25,13 +25,13 @@ const DEPOSED = scenario([cutOff(2000, 'leader'), cutOff(4200, 'leader')], {
 const BUGS: readonly Omit<Mutation, 'seeds'>[] = [
   {
     name: 'chain-endless-lease',
-    what: 'a node that is cut off and removed goes on answering clean reads',
+    what: 'a node that is cut off and removed keeps serving clean reads',
     ...CUT_OFF,
     ...eachTurn((state) => (state.confirmedMs = 1e12)),
   },
   {
     name: 'chain-old-tail-answers',
-    what: 'version queries go to the first tail, which answers in any position',
+    what: 'version queries go to the original tail, even after it has moved in the chain',
     ...scenario(
       [
         ...orders([2, 0, 1]),
@@ -61,7 +61,7 @@ const BUGS: readonly Omit<Mutation, 'seeds'>[] = [
   },
   {
     name: 'chain-no-retry',
-    what: 'a member does not ask again when an acknowledgement is lost',
+    what: 'a member does not request a lost acknowledgement again',
     ...scenario([{ kind: 'loss', at: 2000, forMs: 4000, percent: 30 }], { uncommittedBytesMax: 1 }),
     ...eachTurn(({ place }) => {
       for (const link of place?.links.values() ?? []) link.retryAtMs &&= 1e12;
@@ -69,7 +69,7 @@ const BUGS: readonly Omit<Mutation, 'seeds'>[] = [
   },
   {
     name: 'chain-duplicate-truncates',
-    what: 'a repeated forward removes the entries after it',
+    what: 'a duplicate forward message removes later entries from the log',
     ...scenario([
       { kind: 'duplicate', at: 1500, forMs: 4500, percent: 50 },
       { kind: 'reorder', at: 1500, forMs: 4500, percent: 30, maxMs: 40 },
@@ -126,7 +126,7 @@ const BUGS: readonly Omit<Mutation, 'seeds'>[] = [
   },
   {
     name: 'chain-own-view',
-    what: 'the second node makes itself the head when it loses the first',
+    what: 'the second node makes itself the head when it loses contact with the head',
     ...CRASHES,
     ...onCore((core, state) => {
       before(core, 'connectionClosed', (peer) => {
@@ -146,7 +146,7 @@ const BUGS: readonly Omit<Mutation, 'seeds'>[] = [
   },
   {
     name: 'chain-always-clean',
-    what: 'a dirty read gets the last clean version without a question to the tail',
+    what: 'a dirty read gets the last clean version without querying the tail',
     ...CRASHES,
     ...eachTurn(({ reads }) => {
       for (const read of reads) read.query &&= { ...read.query, last: 0 };
@@ -154,7 +154,7 @@ const BUGS: readonly Omit<Mutation, 'seeds'>[] = [
   },
   {
     name: 'chain-tests-committed',
-    what: 'the head compares with the committed version while a newer one is dirty',
+    what: 'test-and-set checks the committed version while a newer one is dirty',
     ...scenario([], { longPercent: 0 }),
     machine: (machine) => {
       const added = machine.added.bind(machine);
@@ -167,7 +167,7 @@ const BUGS: readonly Omit<Mutation, 'seeds'>[] = [
   },
   {
     name: 'chain-deposed-grants',
-    what: 'a node that has led the catalog grants leases without asking a majority',
+    what: 'a former leader of the catalog grants leases without asking a majority',
     ...DEPOSED,
     host: ({ chains }) => {
       const onOpened = chains.onOpened.bind(chains);
@@ -196,7 +196,7 @@ const BUGS: readonly Omit<Mutation, 'seeds'>[] = [
   },
   {
     name: 'chain-only-tail-syncs',
-    what: 'the tail commits what is on its own disk alone',
+    what: 'the tail commits entries that only it has stored',
     ...scenario(
       [
         { kind: 'disk-slow', at: 2000, node: 'head', forMs: 3000, factor: 30 },
@@ -225,7 +225,7 @@ const BUGS: readonly Omit<Mutation, 'seeds'>[] = [
   },
   {
     name: 'chain-version-reused',
-    what: 'a head that has restarted goes on in its epoch, and uses lost version numbers again',
+    what: 'a restarted head keeps its epoch and reuses the version numbers of lost writes',
     ...scenario(
       [2000, 3000, 4000, 5000].flatMap((at) => [
         { kind: 'disk-hang', at: at - 200, node: 'head', forMs: 210 },

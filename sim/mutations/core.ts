@@ -174,7 +174,7 @@ export const coreMutations: readonly Mutation[] = [
   },
   {
     name: 'read-shares-older-answer',
-    what: 'the answer to a read is given to reads that were asked later, too (etcd #20418)',
+    what: 'the confirmation of a read is reused for reads that started later (etcd #20418)',
     seeds: 100,
     setup: { nodes: 3, clients: 8, thinkMs: 20, keys: 1, machineMs: 5 },
     core: (raft) => {
@@ -201,7 +201,7 @@ export const coreMutations: readonly Mutation[] = [
   },
   {
     name: 'answer-lost-reads',
-    what: 'a read that could not be confirmed is answered all the same',
+    what: 'a read that could not be confirmed is served anyway',
     seeds: 60,
     core: (raft) => {
       patchEffects(raft, (effects) => ({

@@ -38,7 +38,7 @@ export const executionMutations: readonly Mutation[] = [
   },
   {
     name: 'witness-leads',
-    what: 'a node without data leads like any other',
+    what: 'a witness, which has no data, acts as a normal leader',
     seeds: 5,
     setup: { nodes: 3, groups: 2, witness: true },
     second: (replica) => {

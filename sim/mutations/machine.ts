@@ -18,7 +18,7 @@ export const machineMutations: readonly Mutation[] = [
   },
   {
     name: 'keep-incomplete-parts',
-    what: 'parts of a transaction that an earlier leader did not finish belong to the next one',
+    what: 'an unfinished transaction of an earlier leader is merged into the next transaction',
     seeds: 200,
     ...PARTS,
     breaks: 'a new transaction ends an open one',
@@ -31,7 +31,7 @@ export const machineMutations: readonly Mutation[] = [
   },
   {
     name: 'checkpoint-inside-transaction',
-    what: 'a checkpoint covers the first entries of a transaction, and not what they changed',
+    what: 'a checkpoint covers the first entries of a transaction, but omits their changes',
     seeds: 200,
     ...PARTS,
     setup: { ...PARTS.setup, compactBytes: 400, trailingBytes: 0 },
@@ -57,7 +57,7 @@ export const machineMutations: readonly Mutation[] = [
   },
   {
     name: 'stand-on-committed',
-    what: 'an entry names the committed state, not the newest one that it was executed on',
+    what: 'an entry records the committed state as its base, although it ran on a newer state',
     seeds: 40,
     breaks: 'entries build on the newest state',
   },

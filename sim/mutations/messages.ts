@@ -43,7 +43,7 @@ export const messageMutations: readonly Mutation[] = [
   },
   {
     name: 'grant-every-vote',
-    what: 'every vote asked for is granted',
+    what: 'every vote request is granted',
     seeds: 40,
     core: (raft) => {
       patchMessages(raft, (message) =>

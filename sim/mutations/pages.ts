@@ -28,7 +28,7 @@ export const pageMutations: readonly Mutation[] = [
   },
   {
     name: 'free-read-pages',
-    what: 'versions are freed although a reader sees them',
+    what: 'page versions are freed while a reader still uses them',
     seeds: 20,
     setup: BUSY,
     pages: (versions) => {
@@ -37,7 +37,7 @@ export const pageMutations: readonly Mutation[] = [
   },
   {
     name: 'drop-no-pages',
-    what: 'versions that were not committed stay when leadership is lost',
+    what: 'uncommitted page versions are kept when leadership is lost',
     seeds: 60,
     setup: BUSY,
     faults: deposedLeaders(),

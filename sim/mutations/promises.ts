@@ -112,7 +112,7 @@ export const promiseMutations: readonly Mutation[] = [
   },
   {
     name: 'result-of-another',
-    what: 'a write gets the result of the one before',
+    what: 'a write gets the result of the previous write',
     seeds: 20,
     replica: (replica) => {
       let before: Uint8Array | null = null;

@@ -44,7 +44,7 @@ export const ruleMutations: readonly Mutation[] = [
   },
   {
     name: 'config-while-pending',
-    what: 'a leader changes the configuration while the one before is not committed',
+    what: 'a leader changes the configuration while the previous change is not committed',
     seeds: 100,
     setup: { spares: 2 },
     core: (raft) => {
@@ -88,8 +88,8 @@ export const ruleMutations: readonly Mutation[] = [
   },
   {
     name: 'commit-older-terms',
-    what: 'an entry of an earlier term is committed by counting (Raft figure 8)',
-    // One seed in thirteen finds it.
+    what: 'an entry of an earlier term is committed by counting replicas (Raft figure 8)',
+    // About one seed in thirteen detects this bug.
     seeds: 120,
     setup: { nodes: 5, clients: 5, thinkMs: 50, ...QUICK },
     faults: leaderCrashes(1400),

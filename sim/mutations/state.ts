@@ -9,7 +9,7 @@ const EAGER_COMPACTION = { compactBytes: 400, trailingBytes: 0 } as const;
 export const stateMutations: readonly Mutation[] = [
   {
     name: 'skip-entry',
-    what: 'a range of several entries is applied without its last',
+    what: 'the last entry is skipped when several entries are applied together',
     seeds: 30,
     machine: (machine) =>
       patch(machine, {
@@ -107,7 +107,7 @@ export const stateMutations: readonly Mutation[] = [
   },
   {
     name: 'admit-anyone',
-    what: 'a node with a re-created data directory is let in under its old id',
+    what: 'a node with a re-created data directory may rejoin under its old id',
     seeds: 60,
     setup: { nodes: 3, ...QUICK },
     faults: wipedWitness(),

@@ -64,7 +64,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: 'lose-last-entry',
-    what: 'of several entries the last is not written',
+    what: 'the last entry of a batch is not written',
     seeds: 20,
     journal: (journal) =>
       rewriting(journal, (write) =>
@@ -102,7 +102,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: 'ignore-recovering',
-    what: 'a node that may have lost entries votes and campaigns as if it had not',
+    what: 'a node that may have lost entries still votes and starts elections',
     seeds: 60,
     setup: { nodes: 3, compactBytes: 1_000_000, clients: 5, thinkMs: 50, ...QUICK },
     faults: lostWrites(),

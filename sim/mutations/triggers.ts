@@ -109,7 +109,7 @@ export function lostWrites(): readonly Fault[] {
   ]);
 }
 
-/** Like `lostWrites`, but node 1's data directory is wiped instead of corrupted. */
+/** Node 2 misses writes that nodes 0 and 1 commit. Then node 1's data directory is wiped. */
 export function wipedWitness(): readonly Fault[] {
   return [
     { kind: 'transfer', at: 700, to: 0 },

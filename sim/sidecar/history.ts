@@ -23,9 +23,10 @@ const SCHEMA = `
     owner REFERENCES person ON DELETE CASCADE ON UPDATE CASCADE)`;
 
 /**
- * Runs the history for a seed and returns event counts. Throws unless all of these hold: all files
- * end up equal, including a newly added one; without clock skew, each row of `plain` has its last
- * write; with one shard and no table copy, both rows of a `pair` are always equal.
+ * Runs the history for a seed and returns event counts. Throws unless all of these hold: all
+ * database files end up equal, including a newly added one; without clock skew, each row of the
+ * table `plain` has its last written value; with one shard and no table copy, two rows written
+ * together to the table `pair` are always equal.
  */
 export async function runHistory(seed: number): Promise<ReadonlyMap<string, number>> {
   await using world = await World.start(seed % 3 === 0 ? 3 : 1);
@@ -48,7 +49,7 @@ class History {
   readonly #world: World;
   readonly #random: Sfc32;
   readonly #has: Readonly<Record<'skew' | 'pruning' | 'migrations', boolean>>;
-  /** The last write of each row of `plain`. */
+  /** The last value written to each row of the table `plain`. */
   readonly #expected = new Map<number, number>();
   /** Requests that timed out, and arrive later. */
   readonly #late: (() => Promise<unknown>)[] = [];

@@ -20,6 +20,6 @@ try {
   } while (performance.now() < end);
   console.log(`${seed - Number(values.seed)} seeds from ${values.seed} on, no failure`, totals);
 } catch (error) {
-  console.error(error, `\nAgain: npm run sim:sidecar -- --seconds 0 --seed ${seed}`);
+  console.error(error, `\nTo reproduce: npm run sim:sidecar -- --seconds 0 --seed ${seed}`);
   process.exitCode = 1;
 }

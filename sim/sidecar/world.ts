@@ -1,5 +1,5 @@
-// Applications and their sidecars, step by step on one thread. Files, triggers and shards are the
-// real ones; the caller controls the order of steps, the clocks and the failures.
+// Runs applications and their sidecars step by step on one thread, with real files, triggers and
+// shards. The caller controls the order of steps, the clocks and the failures.
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -26,7 +26,7 @@ export class Site {
   readonly path: string;
   readonly app: DatabaseSync;
   readonly warnings: string[] = [];
-  /** How far its clock is ahead. */
+  /** How far this machine's clock is ahead of the simulated time. */
   skewMs = 0;
   /** Options for the next start of the sidecar. */
   options: Partial<ReplicatorOptions> = {};
@@ -121,7 +121,9 @@ export class World implements AsyncDisposable {
     }
   }
 
-  /** Settles, and requires that nothing is stopped and all files are equal. */
+  /**
+   * Runs the sidecars until idle, then asserts that no table is stopped and all files are equal.
+   */
   async converge(): Promise<void> {
     await this.settle();
     for (const { status } of this.sites)

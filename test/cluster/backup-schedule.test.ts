@@ -46,8 +46,12 @@ test('a database is backed up after it changes, and can sleep afterwards', async
     return files.join() === 'shop_db,shop_db.newest.json' ? true : null;
   });
   // The schedule's frequent checks must not keep the database awake.
-  await until('sleep', () => (databases.main.status().databasesAwake === 1 ? true : null));
-  await until('a look without a change', () => (schedule.counts.unchanged > 0 ? true : null));
+  await until('the idle database to be unloaded', () =>
+    databases.main.status().databasesAwake === 1 ? true : null,
+  );
+  await until('a backup check that finds no changes', () =>
+    schedule.counts.unchanged > 0 ? true : null,
+  );
   ending.abort();
   await running;
   assert.deepEqual({ ...schedule.counts, unchanged: 0 }, { ...NOTHING, stored: 1 });
@@ -55,7 +59,7 @@ test('a database is backed up after it changes, and can sleep afterwards', async
   const ended = new AbortController();
   t.after(() => ended.abort());
   const again = later.run(ended.signal);
-  await until('what is stored to be found', () => (later.counts.known > 0 ? true : null));
+  await until('the existing backup to be detected', () => (later.counts.known > 0 ? true : null));
   ended.abort();
   await again;
   assert.deepEqual({ ...later.counts, unchanged: 0 }, { ...NOTHING, known: 1 });

@@ -91,7 +91,10 @@ test('a backup with vacuum is smaller, and one with compress is gzip', async () 
   };
   const [whole, small] = [await bytesOf(''), await bytesOf('vacuum&compress')];
   const vacuumed = gunzipSync(small);
-  assert.ok(vacuumed.length < whole.length / 5, `${vacuumed.length} of ${whole.length}`);
+  assert.ok(
+    vacuumed.length < whole.length / 5,
+    `the vacuumed backup still has ${vacuumed.length} of ${whole.length} bytes`,
+  );
   const [check, , found, mode] = contentOf(await load(vacuumed, 'binary'));
   assert.deepEqual([check, found, mode], ['ok', 'a needle', 'wal']);
 });

@@ -51,7 +51,7 @@ test('catch-up: a follower whose entries were compacted away gets a snapshot', a
   await cluster.stop(2);
   await writeRows(cluster.node(0).database, 0, 20_000);
   const leader = await cluster.leader();
-  assert.ok(cluster.node(leader).database.status().snapshotIndex > 2, 'the log was compacted');
+  assert.ok(cluster.node(leader).database.status().snapshotIndex > 2, 'the log was not compacted');
   await cluster.open(2);
   await until('the follower to catch up', async () => {
     const [row] = await rows(cluster.node(2).database, 'SELECT count(*) FROM t', 'none').catch(
@@ -59,7 +59,7 @@ test('catch-up: a follower whose entries were compacted away gets a snapshot', a
     );
     return row?.[0] === 20_000 ? true : null;
   });
-  assert.ok(cluster.node(2).database.status().snapshotIndex > 2, 'a snapshot was installed');
+  assert.ok(cluster.node(2).database.status().snapshotIndex > 2, 'no snapshot was installed');
   assert.equal(cluster.node(2).databases.report()?.measures.copiesInstalled, 1);
   assert.ok((cluster.node(leader).databases.report()?.measures.compactions ?? 0) > 0);
   await writeRows(cluster.node(2).database, 20_000, 500);
@@ -77,7 +77,7 @@ test('catch-up: a follower whose database file is gone is repaired by a snapshot
   await cluster.stop(follower);
   await rm(`${cluster.directory(follower)}/databases`, { recursive: true });
   await cluster.open(follower);
-  await until('the follower to be whole again', async () => {
+  await until('the follower to finish recovery', async () => {
     const { database } = cluster.node(follower);
     if (!database.readiness().store) return null;
     const [row] = await rows(database, 'SELECT count(*) FROM t', 'none').catch(() => []);

@@ -24,7 +24,10 @@ function convert(chain: object): Promise<unknown> {
 
 function ordered(name: string, order: string): Promise<true> {
   const chainOf = () => databases.known().find((one) => one.name === name)?.chain;
-  return until(`${name} to be ${order}`, () => chainOf()?.order.join(' ') === order || null);
+  return until(
+    `chain ${name} to have the order ${order}`,
+    () => chainOf()?.order.join(' ') === order || null,
+  );
 }
 
 test('a head that does not know it was replaced cannot start a transaction', async (t) => {

@@ -17,7 +17,7 @@ const find = (at: number, name: string): Promise<Database> => cluster.node(at).d
 
 /** Waits until every running node knows that the chain has this order. */
 function ordered(name: string, order: string): Promise<ChainView> {
-  return until(`${name} to be ${order}`, () => {
+  return until(`chain ${name} to have the order ${order}`, () => {
     const views = cluster.nodes
       .filter((node) => node !== null)
       .map(({ databases }) => databases.known().find((one) => one.name === name)?.chain);

@@ -34,7 +34,9 @@ test('changes are recorded when enabled, and can be read on every node', async (
   await database.compact();
   const joined = await cluster.open(1, { join: [cluster.peerAddress(0)] });
   await joined.entered;
-  await until('the copy', () => (joined.database.status().appliedIndex >= last ? true : null));
+  await until('the new node to catch up', () =>
+    joined.database.status().appliedIndex >= last ? true : null,
+  );
   for (const { database: each } of [cluster.node(0), joined])
     assert.deepEqual(await entriesAfter(each, 0), [first, last]);
   assert.deepEqual(await entriesAfter(joined.database, first), [last]);

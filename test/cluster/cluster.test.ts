@@ -14,7 +14,7 @@ test('three nodes: a write through any of them is read linearizably from each', 
     assert.deepEqual(results, [{ last_insert_id: at + 1, rows_affected: 1 }]);
     for (const reader of [0, 1, 2]) {
       const found = await rows(cluster.node(reader).database, 'SELECT count(*) FROM t');
-      assert.deepEqual(found, [[at + 1]], `read at ${reader} after a write at ${at}`);
+      assert.deepEqual(found, [[at + 1]], `read on node ${reader} after a write on node ${at}`);
     }
   }
 });

@@ -31,6 +31,6 @@ test('damage: a page corrupted on disk is detected when read, and repaired', asy
     return found[0]?.[0] === 2000 ? true : null;
   });
   seen.delete(undefined);
-  assert.deepEqual([...seen], [2000], 'a wrong answer was given');
+  assert.deepEqual([...seen], [2000], 'a read returned wrong data');
   await requireEqual(cluster.node(leader).database);
 });

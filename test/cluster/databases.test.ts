@@ -55,7 +55,7 @@ test('databases: renaming keeps the data, and dropping removes it on all nodes',
   };
   await assert.rejects(cluster.node(2).databases.find('new'), unknown);
   await assert.rejects(rows(renamed, 'SELECT x FROM t'), { code: 'unknown-database' });
-  await until('the others to follow', async () => {
+  await until('the other nodes to apply the change', async () => {
     const others = [0, 1].map((at) => cluster.node(at).databases.find('new').catch(String));
     return (await Promise.all(others)).every((said) => typeof said === 'string') ? true : null;
   });
@@ -141,7 +141,7 @@ test('databases: a joining node receives all databases', async () => {
   await joined.entered;
   const shop = await joined.databases.find('shop');
   assert.deepEqual(await rows(shop, 'SELECT x FROM t'), [[7]]);
-  await until('the new node to be a member of it', async () => {
+  await until('the new node to be a member of the database', async () => {
     const members = await shop.nodes(0);
     return members.length === 2 && members.every(({ voter }) => voter) ? true : null;
   });
@@ -265,7 +265,7 @@ test('databases: a database closed by an abandoned operation is reopened', async
   await shop.close(99, 5000);
   await shop.reopen(98, 5000);
   await assert.rejects(execute(shop, ['INSERT INTO t VALUES(1)']), { code: 'moved' });
-  await until('it to be open', async () =>
+  await until('the database to reopen', async () =>
     execute(shop, ['INSERT INTO t VALUES(2)']).catch(() => null),
   );
   assert.deepEqual(await rows(shop, 'SELECT x FROM t'), [[2]]);

@@ -26,7 +26,7 @@ async function takesAtMost<T>(ms: number, work: Promise<T>): Promise<T> {
   const began = performance.now();
   const result = await work;
   const took = performance.now() - began;
-  assert.ok(took < ms, `it took ${took.toFixed(0)} ms`);
+  assert.ok(took < ms, `the request took ${took.toFixed(0)} ms`);
   return result;
 }
 
@@ -89,7 +89,7 @@ test('A3: an endless write times out and adds nothing to the log', async () => {
     const before = database.status().logBytes;
     const [result] = await takesAtMost(LIMIT_MS + SLACK_MS, run(database, sql));
     assert.match(result?.error ?? '', /time|limit/i, sql);
-    assert.ok(database.status().logBytes - before < 10_000, 'something large was logged');
+    assert.ok(database.status().logBytes - before < 10_000, 'the log grew too much');
   }
   assert.deepEqual(await rows(database, 'SELECT x FROM t'), [[1]]);
   await requireAlive(cluster);

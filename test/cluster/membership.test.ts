@@ -21,9 +21,13 @@ test('a replica serves reads and never votes', async () => {
   const join = [cluster.peerAddress(0)];
   const replica = await cluster.open(1, { join, role: 'replica' });
   await cluster.open(2, { join });
-  await until('the vote', async () => ((await voters(cluster, 0)) === 'n1,n3' ? true : null));
+  await until('the node to become a voter', async () =>
+    (await voters(cluster, 0)) === 'n1,n3' ? true : null,
+  );
   await execute(cluster.node(0).database, ['CREATE TABLE t (a)']);
-  await until('its copy', () => (replica.database.status().databaseBytes > 0 ? true : null));
+  await until('the replica to receive the database', () =>
+    replica.database.status().databaseBytes > 0 ? true : null,
+  );
   assert.equal(await voters(cluster, 1), 'n1,n3');
   assert.equal(replica.database.status().role, 'learner');
 });
@@ -43,7 +47,9 @@ test('a node that leaves is removed, and rejoins as a new member', async () => {
   await execute(second, ['CREATE TABLE t (a)']);
   assert.equal((await cluster.node(other).database.nodes(5000)).length, 1);
   const again = await cluster.open(leader, { join: [cluster.peerAddress(other)] });
-  await until('its return', async () => ((await voters(cluster, other)) === 'n1,n2' ? true : null));
+  await until('the node to rejoin', async () =>
+    (await voters(cluster, other)) === 'n1,n2' ? true : null,
+  );
   assert.notEqual(again.database.status().incarnation, incarnation);
   // The last member cannot leave the cluster.
   await cluster.node(leader).leaveCluster();
@@ -104,7 +110,7 @@ test('M14: a leaving node stays until the leader knows which databases need it',
     return this.read();
   });
   const created = databases.create('unread', 10_000);
-  await until('the change', () => (read.mock.callCount() > 0 ? true : null));
+  await until('a catalog read to start', () => (read.mock.callCount() > 0 ? true : null));
   const left = cluster
     .node(1)
     .leaveCluster()
@@ -114,7 +120,7 @@ test('M14: a leaving node stays until the leader knows which databases need it',
   read.mock.restore();
   readable.resolve();
   await created;
-  assert.notEqual(early, 'left', 'it left before the catalog was read');
+  assert.notEqual(early, 'left', 'the node left before the catalog was read');
   await left;
   await cluster.stop(1);
   await execute(await databases.find('unread'), ['CREATE TABLE t (a)']);
@@ -124,12 +130,16 @@ test('the first node does not bootstrap a second cluster after it has left', asy
   await using cluster = await TestCluster.start(1);
   await execute(cluster.node(0).database, ['CREATE TABLE t (a)']);
   await cluster.open(1, { join: [cluster.peerAddress(0)] });
-  await until('the vote', async () => ((await voters(cluster, 0)) === 'n1,n2' ? true : null));
+  await until('the node to become a voter', async () =>
+    (await voters(cluster, 0)) === 'n1,n2' ? true : null,
+  );
   await cluster.node(0).leaveCluster();
   await cluster.stop(0);
   // Restart the node with its original options.
   await cluster.open(0, { join: [cluster.peerAddress(0)], bootstrapExpect: 1 });
-  await until('its return', async () => ((await voters(cluster, 1)) === 'n1,n2' ? true : null));
+  await until('the node to rejoin', async () =>
+    (await voters(cluster, 1)) === 'n1,n2' ? true : null,
+  );
   await execute(cluster.node(0).database, ['INSERT INTO t VALUES (1)']);
 });
 
@@ -183,7 +193,7 @@ test('a leader removes nodes that are unreachable for too long', async () => {
   const victim = (leader + 1) % 3;
   await cluster.stop(victim);
   const others = [0, 1, 2].filter((at) => at !== victim);
-  await until('its removal', async () => {
+  await until('the node to be removed', async () => {
     const seen = await Promise.all(others.map((at) => voters(cluster, at)));
     const expected = others.map((at) => `n${at + 1}`).join();
     return seen.every((ids) => ids === expected) ? true : null;
@@ -202,6 +212,8 @@ test('a joining node must authenticate as a user when users exist', async () => 
   const stranger = await cluster.open(1, { join, joinTimeoutMs: 1000 });
   assert.match((await stranger.stopped)?.message ?? '', /^Timed out while.*unauthorized: no/);
   await cluster.open(2, { join, joinAs: 'ann:x' });
-  await until('the vote', async () => ((await voters(cluster, 0)) === 'n1,n3' ? true : null));
+  await until('the node to become a voter', async () =>
+    (await voters(cluster, 0)) === 'n1,n3' ? true : null,
+  );
   assert.deepEqual(asked, [null, 'ann:x']);
 });

@@ -17,11 +17,11 @@ async function join(cluster: TestCluster, at: number, peer = at): Promise<void> 
   const addresses = { join: [cluster.peerAddress(0)], peerAddress: cluster.peerAddress(peer) };
   const node = await cluster.open(at, addresses);
   await node.entered;
-  await until('a vote', () => (node.database.status().voter ? true : null));
+  await until('the node to become a voter', () => (node.database.status().voter ? true : null));
 }
 
 function reportOf(cluster: TestCluster, at: number): NodeReport {
-  return cluster.node(at).databases.report() ?? assert.fail('it is in no cluster');
+  return cluster.node(at).databases.report() ?? assert.fail('the node is not in a cluster');
 }
 
 test('a node counts joins of new nodes and rejoins of members', async () => {
@@ -34,12 +34,12 @@ test('a node counts joins of new nodes and rejoins of members', async () => {
   assert.equal(reportOf(cluster, 1).hadData, false);
   await cluster.stop(1);
   await join(cluster, 1);
-  await until('its return', () => (joins()[0] === 3 ? true : null));
+  await until('the node to rejoin', () => (joins()[0] === 3 ? true : null));
   assert.deepEqual(joins(), [3, 1, 0]);
   assert.equal(reportOf(cluster, 1).hadData, true);
   await cluster.stop(1);
   await join(cluster, 1, 3);
-  await until('its new address', () => (joins()[0] === 4 ? true : null));
+  await until('the new address of the node', () => (joins()[0] === 4 ? true : null));
   assert.deepEqual(joins(), [4, 1, 1]);
 });
 
@@ -47,11 +47,13 @@ test('a node counts a member that rejoins while there is no leader', async () =>
   await using cluster = await TestCluster.start(1);
   await join(cluster, 1);
   await cluster.stop(1);
-  await until('the end of its leadership', () =>
+  await until('the leader to step down', () =>
     cluster.node(0).database.status().role === 'leader' ? null : true,
   );
   await join(cluster, 1);
-  await until('its return', () => (reportOf(cluster, 0).measures.joins === 2 ? true : null));
+  await until('the node to rejoin', () =>
+    reportOf(cluster, 0).measures.joins === 2 ? true : null,
+  );
 });
 
 test('a node counts connections that replace a previously used one', async () => {

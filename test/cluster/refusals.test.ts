@@ -7,7 +7,7 @@ import type { QuorliteError } from '../../src/base/errors.ts';
 import { TestCluster, until } from './nodes.ts';
 import { execute, requireEqual, rows } from './sql.ts';
 
-/** Changes the middle byte of the entry's text in whichever segment of `directory` holds it. */
+/** Finds `text` in the journal segments in `directory`, and corrupts its middle byte. */
 async function flipByte(directory: string, text: string): Promise<void> {
   for (const name of await readdir(directory)) {
     const path = join(directory, name);

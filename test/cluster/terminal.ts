@@ -70,7 +70,7 @@ export class Terminal implements AsyncDisposable {
     try {
       return await until(`"${end}"`, look);
     } catch (cause) {
-      throw new Error(`The terminal never showed ${end}, but:\n${screen}`, { cause });
+      throw new Error(`The terminal never showed ${end}. The screen was:\n${screen}`, { cause });
     }
   }
 

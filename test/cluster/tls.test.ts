@@ -38,7 +38,7 @@ class SecureCluster implements AsyncDisposable {
     this.ports = ports;
   }
 
-  /** Starts node `at` with a certificate issued by `by` that has the fields in `says`. */
+  /** Starts node `at` with a new certificate. `by` is the issuer, and `says` sets its fields. */
   start(
     at: number,
     options: readonly string[],
@@ -148,7 +148,9 @@ test('a replaced certificate is used without a restart', async () => {
   await cluster.start(0, []).prints(/ serves /);
   assert.equal(await cluster.shown(0), 'n0');
   cluster.renew(0, { commonName: 'renewed' });
-  await until('the new one', async () => ((await cluster.shown(0)) === 'renewed' ? true : null));
+  await until('the renewed certificate', async () =>
+    (await cluster.shown(0)) === 'renewed' ? true : null,
+  );
 });
 
 test('a node with an invalid certificate reports the problem and does not start', async () => {

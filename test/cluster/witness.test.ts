@@ -19,7 +19,7 @@ async function withWitness(): Promise<TestCluster> {
   const join = [0, 1].map((at) => cluster.peerAddress(at));
   const { database, entered } = await cluster.open(2, { join, role: 'witness' });
   await entered;
-  await until('its vote', async () => {
+  await until('the witness to become a voter', async () => {
     const nodes = await database.nodes(5000);
     return nodes.filter(({ voter }) => voter).length === 3 ? true : null;
   });

@@ -47,19 +47,19 @@ const withoutComments = (sql: string): string => sql.replaceAll(/\/\*.*?\*\/|--.
 export const CLASSES: readonly DifferenceClass[] = [
   {
     name: 'raft-index',
-    sentence: 'rqlite 8.26 does not know raft_index yet.',
+    sentence: 'rqlite 8.26 does not support raft_index yet.',
     includes: ({ at }) => at === 'raft_index',
   },
   {
     name: 'plain-text-body',
-    sentence: 'Later versions of rqlite take a body of plain SQL, and so do we; 8.26 does not.',
+    sentence: 'Later versions of rqlite accept a plain SQL body, as we do; rqlite 8.26 does not.',
     includes: ({ at, request, answers }) =>
       at === 'status' && request.contentType === 'text/plain' && answers.theirs.status === 400,
     spreads: true,
   },
   {
     name: 'blob-parameter',
-    sentence: "rqlite 8.26 has no blobs as parameters: [1,2] is refused, x'01' is a text.",
+    sentence: "rqlite 8.26 has no blob parameters: it rejects [1,2] and treats x'01' as text.",
     includes: (difference) =>
       difference.answers.theirs.body === 'unsupported type\n' ||
       before(difference).some(({ parameters }) => parameters.some(hasBlob)),
@@ -67,8 +67,7 @@ export const CLASSES: readonly DifferenceClass[] = [
   },
   {
     name: 'mixed-parameters',
-    sentence:
-      'rqlite counts named parameters as positions, too, and loses values; we bind the rest.',
+    sentence: 'rqlite loses values when named and positional parameters are mixed; we bind them.',
     includes: (difference) =>
       before(difference).some(
         ({ parameters }) =>
@@ -79,14 +78,14 @@ export const CLASSES: readonly DifferenceClass[] = [
   },
   {
     name: 'missing-parameter',
-    sentence: 'We also say which named parameter has no value.',
+    sentence: 'Our error message also says which named parameter has no value.',
     includes: ({ ours, theirs }) => errorOf(ours).startsWith(`${errorOf(theirs)}: no value for`),
   },
   {
     name: 'empty-text',
     sentence:
-      'rqlite leaves out the result of an empty text, and the others move up; ' +
-      'we give every text a result.',
+      'rqlite returns no result for an empty SQL string, which shifts later results; ' +
+      'we return one result per string.',
     includes: ({ at, request }) =>
       at === 'results' && request.statements.some(({ sql }) => sql === ''),
     spreads: true,
@@ -110,14 +109,16 @@ export const CLASSES: readonly DifferenceClass[] = [
   {
     name: 'pragma',
     sentence:
-      'A PRAGMA that changes a storage setting has no effect here and returns the current value; ' +
+      'A PRAGMA that changes a storage setting is ignored by quorlite and returns ' +
+      'the current value; ' +
       'rqlite executes it, or fails.',
     includes: (difference) =>
       before(difference).some(({ sql }) => /PRAGMA (?:synchronous=|journal_mode)/.test(sql)),
   },
   {
     name: 'new-query-parameter',
-    sentence: 'rqlite 8.26 does not know linearizable_timeout yet, so it accepts invalid values.',
+    sentence:
+      'rqlite 8.26 does not support linearizable_timeout yet, so it accepts invalid values.',
     includes: ({ answers }) => answers.ours.body.startsWith('linearizable_timeout is not'),
     spreads: true,
   },
@@ -128,14 +129,15 @@ export const CLASSES: readonly DifferenceClass[] = [
   },
   {
     name: 'readyz-db',
-    sentence: 'In later versions, and here, /readyz also says whether the database answers.',
+    sentence:
+      'In quorlite and later rqlite versions, /readyz also says whether the database answers.',
     includes: ({ request, answers }) =>
       request.target.startsWith('/readyz') &&
       answers.ours.body === `${answers.theirs.body}\n[+]db ok`,
   },
   {
     name: 'node-version',
-    sentence: 'In later versions, and here, /nodes has the version of each node.',
+    sentence: 'In quorlite and later rqlite versions, /nodes has the version of each node.',
     includes: ({ at, theirs }) => at.endsWith('.version') && theirs === undefined,
   },
   {
@@ -168,7 +170,7 @@ export const CLASSES: readonly DifferenceClass[] = [
   },
   {
     name: 'transaction-in-read',
-    sentence: 'COMMIT and ROLLBACK change something, so we refuse them in /db/query.',
+    sentence: 'We treat COMMIT and ROLLBACK as writes, so we reject them in /db/query.',
     includes: ({ ours, theirs }) =>
       errorOf(ours) === 'attempt to change database via query operation' &&
       errorOf(theirs).includes('no transaction is active'),
@@ -183,8 +185,7 @@ export const CLASSES: readonly DifferenceClass[] = [
   },
   {
     name: 'attach',
-    sentence:
-      'ATTACH gives one connection of rqlite a database that others do not see; we refuse it.',
+    sentence: 'In rqlite, ATTACH affects only one of its connections; we reject ATTACH.',
     includes: (difference) => before(difference).some(({ sql }) => sql.includes('ATTACH')),
     spreads: true,
   },
@@ -211,7 +212,7 @@ export const CLASSES: readonly DifferenceClass[] = [
   },
   {
     name: 'returning-unseen',
-    sentence: "rqlite's own parser misses some RETURNING, and answers without rows.",
+    sentence: "rqlite's own parser misses some RETURNING clauses, and then returns no rows.",
     includes: ({ at, statement, answers }) =>
       at.startsWith('results.*.') &&
       statement?.sql.includes('RETURNING') === true &&
@@ -262,7 +263,7 @@ export const CLASSES: readonly DifferenceClass[] = [
   },
   {
     name: 'real-as-text',
-    sentence: 'A REAL converted to text has 15 digits in rqlite (SQLite 3.45), and 17 here.',
+    sentence: 'A REAL converted to text has 15 digits in rqlite (SQLite 3.45), and 17 in quorlite.',
     includes: ({ ours, theirs }) => roundReals(textOf(ours)) === roundReals(textOf(theirs)),
     spreads: true,
   },

@@ -107,7 +107,7 @@ function report(): void {
   }
   console.log(
     `\n${sent} requests to quorlite and rqlite ${RQLITE_VERSION}, seed ${values.seed}: ` +
-      `${unexplained.size} kinds of differences without a reason`,
+      `${unexplained.size} kinds of unexplained differences`,
   );
 }
 
@@ -116,7 +116,9 @@ async function show({ difference, conversation }: Unexplained): Promise<void> {
   const requests = await shrink(pair, conversation, (differences) =>
     explain(differences).some((each) => each.reason === null && kindOf(each.difference) === kind),
   );
-  console.log(`\nat ${difference.at}, with NODE=http://host:port of a new node:`);
+  console.log(
+    `\nDifference in ${difference.at}. To reproduce, set NODE to the URL of an empty node:`,
+  );
   for (const request of requests) console.log(`  ${curlOf(request)}`);
   console.log(`  quorlite: ${textOf(difference.ours).slice(0, SHOWN_LENGTH)}`);
   console.log(`  rqlite:   ${textOf(difference.theirs).slice(0, SHOWN_LENGTH)}`);

@@ -83,7 +83,7 @@ async function storedCities(): Promise<unknown> {
 
 async function stores(cities: number): Promise<void> {
   const look = async (): Promise<true | null> => ((await storedCities()) === cities ? true : null);
-  await until(`${cities} cities`, look, LONG_MS);
+  await until(`a backup with ${cities} cities`, look, LONG_MS);
 }
 
 /** Returns the leader's automatic backup status. */
@@ -102,7 +102,7 @@ test('an unchanged database is not uploaded again', { skip }, async () => {
   });
   assert.equal(await storedCities(), 1);
   for (let looks = 0, next = first.next_upload_time; looks < 3; looks++) {
-    next = await until('another look', async () => {
+    next = await until('the next backup check', async () => {
       const now = await status();
       assert.equal(now?.last_upload_time, first.last_upload_time);
       return now.next_upload_time > next ? now.next_upload_time : null;
@@ -113,7 +113,7 @@ test('an unchanged database is not uploaded again', { skip }, async () => {
 test('the old backup survives a storage crash during an upload', { skip }, async () => {
   const hasPart = async (): Promise<true | null> =>
     (await storage.bytes()) > PART_BYTES ? true : null;
-  const begun = until('a part', hasPart, LONG_MS);
+  const begun = until('the first part of the upload', hasPart, LONG_MS);
   const killed = begun.then(() => storage.kill());
   await db.execute`INSERT INTO city SELECT 'Bergen', randomblob(20000000)`;
   await killed;
@@ -122,7 +122,9 @@ test('the old backup survives a storage crash during an upload', { skip }, async
   await storage.start();
   assert.equal(await storedCities(), 1);
   await stores(3);
-  await until('no error', async () => ((await status())?.last_error === '' ? true : null));
+  await until('the backup error to clear', async () =>
+    (await status())?.last_error === '' ? true : null,
+  );
 });
 
 test('backups continue on the next leader', { skip }, async () => {

@@ -41,7 +41,7 @@ test(
           await client.insert(table, 'f');
         }
         const tookMs = performance.now() - failedAt;
-        assert.ok(tookMs < RECOVERY_MS, `it took ${tookMs.toFixed(0)} ms: ${String(tried)}`);
+        assert.ok(tookMs < RECOVERY_MS, `recovery took ${tookMs.toFixed(0)} ms: ${String(tried)}`);
         await client.transact(table, ['g'], true);
         const values = await client.values(table);
         assert.deepEqual([values.slice(0, 3), values.at(-1)], [['a', 'b', 'c'], 'g']);

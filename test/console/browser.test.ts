@@ -60,7 +60,7 @@ function inBrowser(name: string, body: () => Promise<void>): void {
   });
 }
 
-/** Unlike `fetch`, it sends the path unchanged. */
+/** Requests `target` without normalizing its path, which `fetch` would do. */
 async function head(target: string, headers = {}): Promise<IncomingMessage> {
   const [response] = await once(get(cluster.url(own), { path: target, headers }), 'response');
   return response.resume();
@@ -267,7 +267,7 @@ inBrowser('the console shows that another node was killed, and still writes', as
   await user.go('overview');
   const leader = user.page.locator('.stat', { hasText: 'Leader' }).getByText(/^n\d$/);
   const id = await leader.innerText();
-  // The leader, unless this node has become it.
+  // Kill the leader, or another node if the leader is the node that serves the page.
   const others = cluster.others(own);
   const victim = others.find((at) => cluster.node(at).spec.id === id) ?? Math.min(...others);
   await cluster.kill(victim);

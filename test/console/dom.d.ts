@@ -1,4 +1,5 @@
-// The types of playwright-core name these. The whole DOM library would hide mistakes in src/.
+// Declares the DOM types that playwright-core refers to. Including TypeScript's whole DOM library
+// would hide accidental uses of browser globals in src/.
 
 interface Node {
   readonly nodeType: number;

@@ -13,7 +13,7 @@ const SHOTS = process.env['QUORLITE_SCREENSHOTS'];
 /** Uses the console as a person does. */
 export class Visitor {
   readonly page: Page;
-  /** Uncaught errors, violations of the security policy, and Basic challenges. */
+  /** Uncaught errors, content security policy violations, and HTTP Basic authentication prompts. */
   readonly problems: string[] = [];
 
   constructor(page: Page) {
@@ -25,7 +25,7 @@ export class Visitor {
     });
     page.on('response', (response) => {
       if (response.status() === 401 && 'www-authenticate' in response.headers())
-        this.problems.push(`challenge from ${response.url()}`);
+        this.problems.push(`authentication prompt from ${response.url()}`);
     });
   }
 
@@ -66,7 +66,9 @@ export class Visitor {
     await this.page.keyboard.press(key);
   }
 
-  /** With QUORLITE_SCREENSHOTS, saves the page in both themes and widths. */
+  /**
+   * If QUORLITE_SCREENSHOTS is set, saves screenshots of the page in each theme and screen width.
+   */
   async shoot(name: string): Promise<void> {
     if (SHOTS === undefined) return;
     for (const [size, width] of Object.entries({ narrow: 390, wide: 1280 })) {

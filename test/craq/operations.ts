@@ -13,7 +13,10 @@ export function upTo(count: number): number[] {
   return Array.from({ length: count }, (_, at) => at + 1);
 }
 
-/** Tests that tables and stores must both pass. `kv` returns one of several clients. */
+/**
+ * Declares the tests shared by both CRAQ backends, SQL tables and key-value stores. `kv` returns
+ * the client with the given index.
+ */
 export function testOperations(kv: (at: number) => KeyValue): void {
   testValues(kv);
   testConcurrency(kv);

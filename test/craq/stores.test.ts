@@ -130,7 +130,7 @@ test('the chain needs a majority of its coordinators, except for weaker reads', 
     await kv(at).increment('votes');
   }
   await until(
-    'both to vote',
+    'both new coordinators to become voters',
     () => logged.filter((line) => line.endsWith('members or voters'))[1] ?? null,
   );
   await running.get(FIRST)?.close();

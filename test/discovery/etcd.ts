@@ -41,11 +41,11 @@ export class Etcd implements AsyncDisposable {
       await once(etcd.#process, 'spawn');
     } catch (error) {
       await rm(directory, { recursive: true });
-      const text = 'This test needs etcd: install it, on Debian by apt-get install etcd-server';
+      const text = 'This test needs etcd (Debian: apt-get install etcd-server)';
       throw new Error(text, { cause: error });
     }
     await until('etcd', () => {
-      if (etcd.#process.exitCode !== null) throw new Error(`etcd has ended:\n${etcd.#output}`);
+      if (etcd.#process.exitCode !== null) throw new Error(`etcd exited:\n${etcd.#output}`);
       return etcd.#output.includes('ready to serve client requests') ? true : null;
     });
     return etcd;

@@ -94,13 +94,13 @@ test('D9: wall clock jumps of hours do not affect elections or writes', { skip }
     };
     return Date.parse(node.current_time) > Date.now() + HOUR_S * 1000 ? true : null;
   });
-  assertNear(await stampOffset(url), STEP_S, 'hours ahead');
+  assertNear(await stampOffset(url), STEP_S, 'with the clock set ahead');
   await load.acknowledges(100);
 
   clocks.set(lead.at, -STEP_S);
   await load.acknowledges(100);
   // Under one leader, SQL's `now` never goes backward. It stays fixed until the clock catches up.
-  assertNear(await stampOffset(url), STEP_S, 'set back');
+  assertNear(await stampOffset(url), STEP_S, 'with the clock set back');
   assert.deepEqual(await cluster.leader(), lead, 'a clock jump caused an election');
 
   const [follower = -1] = cluster.others(lead.at);
@@ -114,6 +114,6 @@ test('D9: wall clock jumps of hours do not affect elections or writes', { skip }
     'linearizable',
     'SELECT count(*) FROM stamps a JOIN stamps b ON b.id = a.id + 1 WHERE b.at < a.at',
   );
-  assert.equal(numberIn(order), 0, 'now ran backward');
+  assert.equal(numberIn(order), 0, 'the current time in SQL went backward');
   await load.verify(cluster.urls);
 });

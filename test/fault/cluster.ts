@@ -133,7 +133,7 @@ export class FaultCluster implements AsyncDisposable {
       await until(
         `node ${at} to be ready`,
         async () => {
-          if (!this.node(at).running) throw new Error(`Node ${at} ended: ${this.output(at)}`);
+          if (!this.node(at).running) throw new Error(`Node ${at} exited: ${this.output(at)}`);
           const target = `${url}/readyz?sync&timeout=${ANSWER_MS}ms`;
           if ((await send(target, null, ANSWER_MS)).status === 200) return true;
           await pause(READY_PAUSE_MS);

@@ -188,7 +188,7 @@ isolatedTest({
 
 isolatedTest({
   file,
-  name: 'L6: a change larger than the disks is refused, and nothing else is',
+  name: 'L6: a change larger than the disks is refused, and other writes succeed',
   own: 'mounts',
   needs: NEEDS,
   scenario: async () => {
@@ -230,12 +230,12 @@ isolatedTest({
     await refused(cluster);
     assert.equal(await countRows(cluster.url(0)), rows);
     for (const disk of disks) disk.resize(256);
-    await until('writes to go on', async () =>
+    await until('writes to resume', async () =>
       isAcknowledged(await writeRow(cluster.url(0), rows)) ? true : null,
     );
     for (const url of cluster.urls) assert.equal(await countRows(url), rows + 1);
     const signals = cluster.exits.map(({ signal }) => signal);
-    assert.deepEqual(signals, ['SIGKILL', 'SIGKILL', 'SIGKILL'], 'no node stopped by itself');
+    assert.deepEqual(signals, ['SIGKILL', 'SIGKILL', 'SIGKILL'], 'no node should have exited');
   },
 });
 

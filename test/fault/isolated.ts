@@ -62,9 +62,11 @@ function findWay({
     const tried = spawnSync('unshare', [...way, 'sh', '-c', script], { encoding: 'utf8' });
     if (tried.status === 0) return { way };
     const said = tried.error?.message ?? `${tried.stdout}${tried.stderr}`;
-    reason = said.trim().replaceAll(/\s+/g, ' ') || `it ended with ${tried.status}`;
+    reason = said.trim().replaceAll(/\s+/g, ' ') || `the check exited with code ${tried.status}`;
   }
-  return { reason: `this machine does not allow it (unshare; ${needs}): ${reason}` };
+  return {
+    reason: `this machine cannot set up the test's namespaces (unshare; ${needs}): ${reason}`,
+  };
 }
 
 async function runOutside(

@@ -97,7 +97,7 @@ test(`${MEGABYTES} MB are loaded, saved, forked and sent to a node during writes
     cluster.node(3).start();
     await cluster.ready(3);
     await until(
-      'the new node to have all',
+      'the new node to catch up',
       async () => ((await count(3, 'copy')) === MEGABYTES ? true : null),
       600_000,
     );

@@ -47,7 +47,7 @@ async function isWhole(cluster: FaultCluster): Promise<void> {
 test('nodes that all leave at once form the cluster again without data loss', async () => {
   await using cluster = await start();
   for (const at of cluster.nodes.keys()) cluster.signal(at, 'SIGTERM');
-  await until('their end', () => (cluster.exits.length === 3 ? true : null), 40_000);
+  await until('all nodes to exit', () => (cluster.exits.length === 3 ? true : null), 40_000);
   const failures = cluster.lines.filter(({ text }) => text.includes('may still be a member'));
   assert.deepEqual(failures, []);
   await isWhole(cluster);

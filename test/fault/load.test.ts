@@ -9,7 +9,7 @@ import { until } from '../cluster/nodes.ts';
 import { FaultCluster } from './cluster.ts';
 import { isAcknowledged, numberIn, read, write } from './sql.ts';
 
-/** The number of loads to interrupt. Set `LOADS=50` for a longer run. */
+/** The number of database uploads to interrupt. Set `LOADS=50` for a longer run. */
 const LOADS = Number(process.env['LOADS'] ?? 8);
 
 /** A few megabytes, so that uploading and replicating the file takes a few hundred ms. */
@@ -47,7 +47,7 @@ function remains(directory: string): readonly string[] {
 
 /** Waits until no load is in progress and all temporary files are removed. */
 async function settled(cluster: FaultCluster): Promise<void> {
-  await until('nothing to be left over', async () => {
+  await until('temporary files to be removed', async () => {
     const response = await fetch(`${cluster.url(0)}/databases`);
     const { databases } = (await response.json()) as { databases: readonly { id: number }[] };
     const wanted = ['0', ...databases.map(({ id }) => String(id))].sort().join();
@@ -86,7 +86,11 @@ test(`${LOADS} interrupted loads each leave the old or the complete new content`
       return numberIn(await read(cluster.url((at + 1) % 3), 'linearizable', sql));
     });
     if (outcome === true) assert.equal(seen, next);
-    else assert(seen === mark || seen === next, `after load ${next} of ${mark} there is ${seen}`);
+    else
+      assert(
+        seen === mark || seen === next,
+        `expected the rows of file ${mark} or ${next}, found ${seen}`,
+      );
     mark = seen;
     const written = await until('a write', async () => {
       const answer = await write(cluster.url(at), [`INSERT INTO t VALUES(${mark}, '')`]);

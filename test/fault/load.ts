@@ -66,7 +66,7 @@ export class Load implements AsyncDisposable {
       { lost, duplicated, unexpected, violations },
       { lost: 0, duplicated: 0, unexpected: 0, violations: [] },
     );
-    assert.ok(audit.acknowledged > 0, 'nothing was acknowledged');
+    assert.ok(audit.acknowledged > 0, 'no write was acknowledged');
     await assertEqualNodes(urls);
     return audit;
   }

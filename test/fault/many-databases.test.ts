@@ -60,7 +60,7 @@ test(`${COUNT} databases use few resources when idle, and survive a node failure
   const pids = cluster.nodes.map(({ pid }) => pid);
   const allAsleep = (): Promise<true> =>
     until(
-      'all to sleep',
+      'all databases to be unloaded',
       async () =>
         (await Promise.all(cluster.urls.map(awake))).every((n) => n === 1) ? true : null,
       120_000,
@@ -73,18 +73,22 @@ test(`${COUNT} databases use few resources when idle, and survive a node failure
     assert.equal(made.status, 200, await made.text());
     await write(url, name, 'CREATE TABLE t(x)');
   });
-  t.diagnostic(`made in ${Math.round(performance.now() - madeAt)} ms`);
+  t.diagnostic(`databases created in ${Math.round(performance.now() - madeAt)} ms`);
   await allAsleep();
-  t.diagnostic(`asleep after ${Math.round(performance.now() - madeAt)} ms`);
+  t.diagnostic(`databases unloaded after ${Math.round(performance.now() - madeAt)} ms`);
   const memory = pids.map((pid, at) => residentBytes(pid) - (memoryBefore[at] ?? 0));
   t.diagnostic(
-    `MiB for each: ${memory.map((bytes) => (bytes / COUNT / MEBIBYTE).toFixed(3)).join(' ')}`,
+    `MiB per database: ${memory.map((bytes) => (bytes / COUNT / MEBIBYTE).toFixed(3)).join(' ')}`,
   );
   const cpu = (): number =>
     pids.reduce<number>((sum, pid) => sum + (readCpuMicroseconds(pid ?? 0) ?? 0), 0);
   const cpuBefore = cpu();
   const end = performance.now() + IDLE_MS;
-  await until('it to be idle', () => (performance.now() >= end ? true : null), 2 * IDLE_MS);
+  await until(
+    'the idle period to end',
+    () => (performance.now() >= end ? true : null),
+    2 * IDLE_MS,
+  );
   t.diagnostic(`idle: ${((cpu() - cpuBefore) / IDLE_MS / 10).toFixed(1)} % of a core`);
   const first: number[] = [];
   for (let at = 0; at < Math.min(COUNT, 50); at++) {
@@ -99,5 +103,7 @@ test(`${COUNT} databases use few resources when idle, and survive a node failure
   );
   const [median, longest] = [percentile(after, 0.5), percentile(after, 1)];
   t.diagnostic(`after kill -9, ${CLIENTS} at a time: median ${median}, longest ${longest} ms`);
-  t.diagnostic(`all took a write within ${Math.round(performance.now() - killedAt)} ms`);
+  t.diagnostic(
+    `all databases accepted a write within ${Math.round(performance.now() - killedAt)} ms`,
+  );
 });

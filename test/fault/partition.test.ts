@@ -112,12 +112,12 @@ isolatedTest({
     // Without writes, the node's log stays up to date, so it is eligible to win an election.
     await cluster.ready();
     network.partition(lead.at, apart);
-    await until('the node to miss its leader', async () => {
+    await until('the node to lose contact with the leader', async () => {
       const state = await cluster.state(apart);
       return state !== null && state.leader === '' ? true : null;
     });
     const since = performance.now();
-    await until('it to have stood several times', () =>
+    await until('the node to attempt several elections', () =>
       performance.now() - since > 5 * ELECTION_MS ? true : null,
     );
     assert.deepEqual(await cluster.leader(lead.at, bridge), lead);
@@ -143,7 +143,7 @@ isolatedTest({
     const apart = [lead.at, ...rest];
     for (const one of apart)
       for (const other of apart) if (one < other) network.partition(one, other);
-    const next = await until('the bridge to lead', async () => {
+    const next = await until('the node that reaches a majority to become the leader', async () => {
       const state = await cluster.state(bridge);
       return state?.role === 'Leader' ? state : null;
     });

@@ -9,7 +9,7 @@ import { isAcknowledged, numberIn, read, write } from './sql.ts';
 /** Waits for three election timeouts. */
 async function longerThanAnElection(): Promise<void> {
   const end = performance.now() + 3 * ELECTION_MS;
-  await until('longer than an election', () => (performance.now() >= end ? true : null));
+  await until('three election timeouts to pass', () => (performance.now() >= end ? true : null));
 }
 
 test('D1, E15: a leader that was paused returns no stale data when it resumes', async () => {

@@ -43,7 +43,7 @@ test('S12: an installed snapshot survives a kill right after the installation', 
   await using started = await startOutdated();
   const { cluster, load, away, folder } = started;
   cluster.node(away).start();
-  await until('the node to get a copy', () =>
+  await until('the node to receive a snapshot', () =>
     /"outcome":"installed","msg":"Received a snapshot"/.test(cluster.output(away)) ? true : null,
   );
   await cluster.ready();

@@ -241,7 +241,7 @@ test('Query waits for a client that does not read, and ends when it cancels', as
   assert.equal(pieces.flatMap((piece) => piece.rows ?? []).length, 7000);
   assert.equal(await inFlight(), 1);
   slow.cancel();
-  await until('the query has ended', async () => ((await inFlight()) === 0 ? true : null));
+  await until('the query to end', async () => ((await inFlight()) === 0 ? true : null));
 });
 
 test('shutdown ends Watch and Changes calls, and lets a transaction finish', async () => {

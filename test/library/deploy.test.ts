@@ -19,7 +19,7 @@ function read(path: string): string {
   return readFileSync(join(ROOT, path), 'utf8');
 }
 
-/** The two groups of each match. */
+/** Returns the two capture groups of each match of `pattern` in `text`. */
 function pairsOf(text: string, pattern: RegExp): (readonly [string, string])[] {
   return [...text.matchAll(pattern)].map(([, name = '', value = '']) => [name, value]);
 }
@@ -46,7 +46,7 @@ test('systemd-analyze verify accepts the unit without a warning', { skip }, () =
   const args = ['verify', join(ROOT, 'deploy/systemd/quorlite.service')];
   const { status, stderr } = spawnSync('systemd-analyze', args, { encoding: 'utf8' });
   assert.equal(status, 0, stderr);
-  // An unknown key is only a warning. Other units of this machine may have warnings of their own.
+  // systemd only warns about unknown keys, so check its output. Ignore warnings about other units.
   assert.doesNotMatch(stderr, /quorlite/);
 });
 

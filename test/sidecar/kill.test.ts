@@ -52,7 +52,7 @@ for (const shards of [1, 3]) {
     for (const { id, key, start, balance } of committed) {
       assert.ok(
         (ends.get(winners.get(key) ?? '') ?? 0) >= start - 1,
-        `${id} lost to an earlier write`,
+        `row ${id} was overwritten by an earlier write`,
       );
       if (shards === 1) assert.equal(balance, 0, 'A part of a transaction was visible');
     }

@@ -27,7 +27,7 @@ export async function shows(app: DatabaseSync, sql: string, expected: string): P
       return null;
     }
   };
-  await until(`${sql} to give ${expected}`, look, TIMEOUT_MS);
+  await until(`${sql} to return ${expected}`, look, TIMEOUT_MS);
 }
 
 /** Returns the path of the application's database file on a node. */
