@@ -48,8 +48,8 @@ test('a value that SQLite cannot store is rejected with advice', () => {
     assert.throws(() => new Sql('SELECT ?', [value as Parameter]), error);
     assert.throws(() => sql`SELECT ${value as Parameter}`, error);
   };
-  refuse(undefined, /^Cannot store undefined: a value is null,/);
+  refuse(undefined, /^Cannot store undefined: a value must be null,/);
   refuse(new Date(), /^Cannot store \[object Date\]: .*toISOString/);
   refuse([1], /^Cannot store \[object Array\]: .*JSON\.stringify/);
-  refuse(2n ** 63n, /^Cannot store the integer 9223372036854775808: integers have 64 bits$/);
+  refuse(2n ** 63n, /^Cannot store the integer 9223372036854775808: integers must fit in 64 bits$/);
 });

@@ -14,7 +14,7 @@ export interface BackupContent {
   readonly format: BackupFormat;
   /** Whether to remove free space from the file. */
   readonly vacuum: boolean;
-  /** Compressed with gzip. */
+  /** Whether to compress the backup with gzip. */
   readonly compress: boolean;
   /** With format `sql`: the tables to dump, with their indexes and triggers. Empty means all. */
   readonly tables: readonly string[];
@@ -23,10 +23,11 @@ export interface BackupContent {
 /** @throws {QuorliteError} `invalid-request` if the backup options conflict */
 export function checkBackup({ format, vacuum, tables }: BackupContent): void {
   const isSql = format === 'sql';
-  if (vacuum && isSql) throw refusal('invalid vacuum: a backup as SQL has no unused space');
+  if (vacuum && isSql) throw refusal('invalid vacuum: an SQL dump has no free space to remove');
   if (tables.length > 0 && !isSql)
     throw refusal(
-      `invalid tables: a backup as ${format} always has all tables; use the format sql`,
+      `invalid tables: the backup format "${format}" always includes all ` +
+        'tables; use the format "sql" to select tables',
     );
 }
 

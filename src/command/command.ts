@@ -35,7 +35,7 @@ export interface Work {
   readonly transaction: boolean;
   /** Whether queries return their rows. If false, their results look like those of writes. */
   readonly rows: boolean;
-  /** Statements are prepared and described, and not executed. */
+  /** If true, the statements are only prepared and described, not executed. */
   readonly describes?: boolean;
   /** Form of the results, from `formatToNumber`; the lowest byte is the protocol. */
   readonly format: number;

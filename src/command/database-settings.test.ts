@@ -15,9 +15,9 @@ test('checkSettings() accepts partial settings, and 0 for numeric ones', () => {
 
 test('checkSettings() explains why a setting is invalid', () => {
   const wrong: readonly (readonly [unknown, RegExp])[] = [
-    [null, /a JSON object is needed, with some of maxBytes, /],
-    [[], /a JSON object is needed/],
-    ['maxBytes', /a JSON object is needed/],
+    [null, /expected a JSON object with any of these fields: maxBytes, /],
+    [[], /expected a JSON object/],
+    ['maxBytes', /expected a JSON object/],
     [{ size: 1 }, /unknown setting "size"; use maxBytes, /],
     [JSON.parse('{"__proto__": 1}'), /unknown setting "__proto__"/],
     [{ maxBytes: '1000000' }, /maxBytes must be 0 or an integer from 65536 to /],

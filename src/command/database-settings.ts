@@ -77,7 +77,7 @@ const RANGES: Readonly<
 export function checkSettings(given: unknown): Partial<DatabaseSettings> {
   const names = Object.keys(DEFAULT_SETTINGS).join(', ');
   if (typeof given !== 'object' || given === null || Array.isArray(given))
-    throw refusal(`a JSON object is needed, with some of ${names}`);
+    throw refusal(`expected a JSON object with any of these fields: ${names}`);
   for (const [name, value] of Object.entries(given)) {
     if (name === 'sinks') {
       checkSinks(value);

@@ -122,6 +122,6 @@ function writeInteger(writer: ByteWriter, value: bigint): void {
     writer.u8(TAG.small).small(Number(value));
     return;
   }
-  assert(BigInt.asIntN(64, value) === value, () => `Cannot encode ${value}: more than 64 bits`);
+  assert(BigInt.asIntN(64, value) === value, () => `Cannot encode ${value}: it exceeds 64 bits`);
   writer.u8(TAG.int64).i64(value);
 }

@@ -3,7 +3,7 @@
  *
  *     u8     version              1, or 2 or 3 if older nodes must reject the request
  *     varint header bytes         header length; readers skip fields that they do not know
- *       u32  format               of the results
+ *       u32  format               result format (result/format.ts)
  *       u8   flags                1 transaction, 2 rows, 4 describes (version 2)
  *     varint number of texts, each text: varint bytes, UTF-8
  *     varint number of statements, each:
@@ -19,7 +19,10 @@
 /** The newest format version. This build also reads all older versions. */
 export const WORK_VERSION = 3;
 
-/** The version for requests with protocol 1 and no conditions, `describes` flag or table rights. */
+/**
+ * The format version for requests that use rqlite's result encoding and have no conditions,
+ * `describes` flag or table rights.
+ */
 export const WORK_VERSION_LEAST = 1;
 
 /** The version for requests that need more than version 1 but have no table rights. */

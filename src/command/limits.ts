@@ -72,6 +72,8 @@ function bytesMaxOfCondition(condition: Condition, depth: number): number {
 }
 
 function tooLarge(what: string, limit: number): QuorliteError {
-  const message = `Cannot accept a request with ${what}: the limit is ${limit}. Send it in parts`;
+  const message =
+    `Cannot accept a request with ${what}: the limit is ${limit}. ` +
+    'Split it into smaller requests';
   return new QuorliteError('too-large', message);
 }

@@ -3,14 +3,14 @@ import type { ByteReader, ByteWriter } from '../base/bytes.ts';
 
 /**
  * Identifies a request, so that it is executed only once even if it is retried. Each client numbers
- * its requests. A standalone key is treated as a client with a single request.
+ * its requests. A standalone idempotency key is treated as a client with a single request.
  */
 export interface RequestKey {
   readonly client: string;
   readonly number: number;
   /** The client has received the responses to all requests numbered below this. */
   readonly received: number;
-  /** Index of an entry that was committed before the client chose its name. */
+  /** Index of a log entry that was committed before the client generated its id, `client`. */
   readonly since: number;
   /**
    * A hash of the request. For a client that never reuses numbers it covers only the client's
@@ -21,8 +21,8 @@ export interface RequestKey {
 }
 
 /**
- * The `since` value of a standalone key, whose numbers identify parts of one request. An expired
- * standalone key cannot be distinguished from a new one, so it is treated as new.
+ * The value of `RequestKey.since` for a standalone idempotency key. In such a key, `number` counts
+ * the parts of one request. An expired standalone key is treated as a new one.
  */
 export const ALONE: number = Number.MAX_SAFE_INTEGER;
 

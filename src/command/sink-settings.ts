@@ -2,7 +2,7 @@ import { QuorliteError } from '../base/errors.ts';
 
 /** Settings of a sink: an external destination for the changes of a database. */
 export interface SinkSettings {
-  /** `http:`, `https:`, `nats:`, `file:NAME` or `stdout:`. */
+  /** The destination URL: `http://…`, `https://…`, `nats://…`, `file:NAME` or `stdout:`. */
   readonly url: string;
   readonly envelope: Envelope;
   /** Send changes to these tables only. Empty means all tables. */
@@ -67,21 +67,23 @@ export function checkSinks(given: unknown): void {
     throw refusal('expected an object that maps sink names to settings');
   for (const [name, sink] of Object.entries(given as Record<string, unknown>)) {
     if (!/^[\w-]{1,64}$/.test(name))
-      throw refusal(`invalid name "${name}": use letters and digits`);
+      throw refusal(`invalid name "${name}": use 1 to 64 letters, digits, underscores or hyphens`);
     if (sink !== null) checkSink(name, sink);
   }
 }
 
 function checkSink(name: string, given: unknown): void {
   if (typeof given !== 'object' || given === null || Array.isArray(given))
-    throw refusal(`${name} must be an object, such as {"url":"https://example.com"}`);
+    throw refusal(`sink "${name}" must be an object, such as {"url":"https://example.com"}`);
   const known: Readonly<Record<string, unknown>> = { url: '', ...DEFAULT_SINK };
   for (const [field, value] of Object.entries(given as Record<string, unknown>)) {
     const usual = Object.hasOwn(known, field) ? known[field] : undefined;
     if (usual === undefined)
-      throw refusal(`unknown field "${field}" in ${name}; use ${Object.keys(known).join(', ')}`);
+      throw refusal(
+        `unknown field "${field}" in sink "${name}"; use ${Object.keys(known).join(', ')}`,
+      );
     const problem = problemOf(field, value, usual);
-    if (problem !== null) throw refusal(`${field} of ${name} ${problem}`);
+    if (problem !== null) throw refusal(`"${field}" of sink "${name}" ${problem}`);
   }
 }
 
@@ -96,7 +98,7 @@ function problemOf(field: string, value: unknown, usual: unknown): string | null
       ? null
       : `must be an integer from 0 to ${DAY_MS}`;
   if (field === 'url' && !PROTOCOLS.test(String(value)))
-    return 'must begin with http://, https:// or nats://, or be file:NAME or stdout:';
+    return 'must begin with http://, https:// or nats://, or be "file:NAME" or "stdout:"';
   if (field === 'envelope' && !ENVELOPES.includes(String(value)))
     return `must be one of ${ENVELOPES.join(', ')}`;
   return field === 'match' ? problemOfPattern(String(value)) : null;

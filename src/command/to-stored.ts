@@ -2,7 +2,7 @@ import { QuorliteError } from '../base/errors.ts';
 import type { Value } from './command.ts';
 
 const ADVICE =
-  'a value is null, a number, a bigint, a string, a boolean or a Uint8Array; ' +
+  'a value must be null, a number, a bigint, a string, a boolean or a Uint8Array; ' +
   'store a Date as date.toISOString() or date.getTime(), other objects as JSON.stringify(value)';
 
 /**
@@ -18,7 +18,7 @@ export function toStored(value: Value | boolean): Value {
       return Number.isSafeInteger(value) ? BigInt(value) : value;
     case 'bigint':
       if (BigInt.asIntN(64, value) === value) return value;
-      throw unusable(`the integer ${value}`, 'integers have 64 bits');
+      throw unusable(`the integer ${value}`, 'integers must fit in 64 bits');
     case 'boolean':
       return value ? 1n : 0n;
     default:

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { assembleAdapter } from './assembler.ts';
 
-/** A function behind an adapter, and what it was called with. */
+/** Wraps a function in an adapter module, and records the arguments that it receives. */
 function adapt(signature: string, doubles: 'imports' | 'exports', result: unknown) {
   const calls: unknown[][] = [];
   const inner = (...values: unknown[]) => {

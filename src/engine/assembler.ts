@@ -7,24 +7,25 @@
 import './webassembly.ts';
 
 /**
- * The C signatures of functions by name, as parameters, colon, result: `i` is a 32-bit integer or
- * an address, `j` a 64-bit integer, `J` one that stays a BigInt, `d` a double. Example:
- * `xRead: 'iiij:i'`.
+ * C signatures by function name, written as `parameters:result` with one letter per type: `i` is a
+ * 32-bit integer or an address, `j` a 64-bit integer passed as a double, `J` a 64-bit integer
+ * passed as a BigInt, and `d` a double. Example: `xRead: 'iiij:i'`.
  */
 export type Signatures = Readonly<Record<string, string>>;
 
 const MAGIC_AND_VERSION = [0, 0x61, 0x73, 0x6d, 1, 0, 0, 0];
 const VALUE_TYPES: Readonly<Record<string, number>> = { i: 0x7f, j: 0x7e, J: 0x7e, d: 0x7c };
 const F64_FROM_I64 = [0xb9];
-/** Saturating: a double outside the range becomes the nearest integer, NaN becomes 0. */
+/** Opcode that converts a double to a 64-bit integer. It clamps to the range; NaN becomes 0. */
 const I64_FROM_F64 = [0xfc, 0x06];
 const LOCAL_GET = 0x20;
 const CALL = 0x10;
 const END = 0x0b;
 
 /**
- * Assembles a module that imports functions from `functions` and exports them under the same names.
- * One side has the C signatures; the other, `doubles`, has doubles in place of 64-bit integers.
+ * Assembles a module that imports functions from the namespace `functions` and exports them under
+ * the same names. The argument `doubles` says whether the imports or the exports use doubles in
+ * place of 64-bit integers. The other side has the C signatures.
  */
 export function assembleAdapter(
   signatures: Signatures,
@@ -83,7 +84,7 @@ function functionType(signature: string): number[] {
   return [0x60, ...vector(typesOf(parameters)), ...vector(typesOf(result))];
 }
 
-/** An unsigned integer in LEB128. */
+/** Encodes an unsigned integer as LEB128. */
 function leb(value: number): number[] {
   const bytes: number[] = [];
   let rest = value;

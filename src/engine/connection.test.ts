@@ -47,7 +47,7 @@ test('prepare() reads a long script once', () => {
   const connection = openEmpty();
   const script = 'SELECT 1;'.repeat(50_000);
   let count = 0;
-  // Copying the rest for every statement would mean 11 GB.
+  // Copying the remaining script for every statement would copy 11 GB in total.
   for (let at = 0; at < script.length; count++) {
     const { statement, end } = connection.prepare(script, at);
     statement?.finalize();

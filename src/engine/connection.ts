@@ -5,13 +5,14 @@ import { SourceText } from './source-text.ts';
 import { Statement } from './statement.ts';
 
 /**
- * Offsets and masks of flags in `struct sqlite3`. They are set directly, because the C API for them
- * is missing in this build or invalidates all statements. `Sqlite` accepts only this build.
+ * Offsets and masks of flags in `struct sqlite3`. They are set directly, because their C API is
+ * either missing or invalidates all statements. The offsets are valid only for the one SQLite build
+ * that the class `Sqlite` accepts.
  */
 const OPTION = {
-  /** SQLITE_DBCONFIG_DQS_DML, without preparing all statements anew. */
+  /** SQLITE_DBCONFIG_DQS_DML: allows double-quoted string literals. */
   doubleQuotedTexts: { at: 32, bits: 0x40000000 },
-  /** SQLITE_DBCONFIG_ENABLE_QPSG. */
+  /** SQLITE_DBCONFIG_ENABLE_QPSG: makes query plans independent of parameter values. */
   fixedPlans: { at: 32, bits: 0x00800000 },
   /**
    * Bits of SQLITE_TESTCTRL_OPTIMIZATIONS that disable two optimizations: flattening a view into
@@ -105,7 +106,7 @@ export class Connection {
     return this.#instance.c.changes(this.#open());
   }
 
-  /** Rows changed since the connection was opened, by triggers and foreign keys too. */
+  /** Number of rows changed since the connection opened, including by triggers and foreign keys. */
   get totalChanges(): number {
     return this.#instance.c.totalChanges(this.#open());
   }
@@ -151,8 +152,8 @@ export class Connection {
   }
 
   /**
-   * Whether the plan of a statement that is prepared from now on is the same for all values.
-   * Otherwise SQLite prepares one with `LIKE ?` or `GLOB ?` again for each value, to use an index.
+   * Whether newly prepared statements use one query plan for all parameter values. If false, SQLite
+   * re-prepares a statement with `LIKE ?` or `GLOB ?` for each value, to use an index.
    */
   set hasFixedPlans(isWanted: boolean) {
     this.#setOption('fixedPlans', isWanted);

@@ -7,7 +7,7 @@ import type { Value } from './parameters.ts';
 import { Sqlite, type SqliteOptions } from './sqlite.ts';
 import type { Statement } from './statement.ts';
 
-/** SQLite on files in memory. */
+/** Starts a SQLite instance that uses in-memory files. */
 export function startSqlite(options: Partial<SqliteOptions> = {}): Sqlite {
   return new Sqlite({
     module: loadModule(),

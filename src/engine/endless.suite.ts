@@ -1,4 +1,4 @@
-/** A thread that runs a statement without end whenever it gets a message, for `hooks.test.ts`. */
+/** A thread for `hooks.test.ts`: each message makes it run a statement that never ends. */
 
 import { parentPort, workerData } from 'node:worker_threads';
 

@@ -39,7 +39,10 @@ export interface VirtualFile {
 export interface FileSystem {
   /** Returns null on failure (SQLITE_CANTOPEN). `name` is null for a temporary file. */
   open(name: string | null, heap: Heap): VirtualFile | null;
-  /** SQLite checks for journals before each read. Use null if there never are any; it is faster. */
+  /**
+   * Checks whether a file exists; SQLite looks for journal files before each read. If there never
+   * are any, set this to null, which is faster.
+   */
   readonly exists: ((name: string) => boolean) | null;
   remove(name: string): void;
 }

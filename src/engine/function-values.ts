@@ -5,10 +5,10 @@ import { RESULT, SqliteError } from './errors.ts';
 import type { Instance } from './instance.ts';
 import type { Value } from './parameters.ts';
 
-/** SQLite copies what it is given, so the memory can be freed at once. */
+/** SQLITE_TRANSIENT: makes SQLite copy the value, so that its memory can be freed at once. */
 const TRANSIENT = -1;
 
-/** Copies `count` arguments; C has an array of their addresses at `values`. */
+/** Reads `count` function arguments. `values` is the address of a C array of pointers to them. */
 export function readArguments(
   instance: Instance,
   { count, values }: { readonly count: number; readonly values: number },

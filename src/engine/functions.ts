@@ -50,7 +50,7 @@ export interface Functions extends Int64Functions {
   sqlite3_bind_double(statement: number, index: number, value: number): number;
   sqlite3_bind_text(...parameters: BindParameters): number;
   sqlite3_bind_blob(...parameters: BindParameters): number;
-  /** Called without the adapter, so it takes a BigInt. */
+  /** Takes a BigInt, so that all 64 bits are preserved. */
   sqlite3_bind_int64(statement: number, index: number, value: bigint): number;
 
   sqlite3_create_function_v2(...parameters: FunctionParameters): number;
@@ -59,16 +59,16 @@ export interface Functions extends Int64Functions {
   sqlite3_aggregate_context(context: number, bytes: number): number;
   sqlite3_value_type(value: number): number;
   sqlite3_value_double(value: number): number;
-  /** Called without the adapter, so it returns a BigInt. */
+  /** Returns a BigInt, so that all 64 bits are preserved. */
   sqlite3_value_int64(value: number): bigint;
   sqlite3_value_text(value: number): number;
   sqlite3_value_blob(value: number): number;
   sqlite3_value_bytes(value: number): number;
   sqlite3_result_null(context: number): void;
   sqlite3_result_double(context: number, value: number): void;
-  /** Called without the adapter, so it takes a BigInt. */
+  /** Takes a BigInt, so that all 64 bits are preserved. */
   sqlite3_result_int64(context: number, value: bigint): void;
-  /** `release` -1 is SQLITE_TRANSIENT: SQLite copies the bytes at once. */
+  /** If `release` is -1 (SQLITE_TRANSIENT), SQLite copies the bytes at once. */
   sqlite3_result_text(context: number, address: number, bytes: number, release: -1): void;
   sqlite3_result_blob(context: number, address: number, bytes: number, release: -1): void;
   sqlite3_result_error(context: number, message: number, bytes: number): void;
@@ -84,18 +84,18 @@ export interface Functions extends Int64Functions {
   sqlite3_column_blob(statement: number, column: number): number;
   sqlite3_column_bytes(statement: number, column: number): number;
   sqlite3_column_value(statement: number, column: number): number;
-  /** Called without the adapter, so it returns a BigInt. */
+  /** Returns a BigInt, so that all 64 bits are preserved. */
   sqlite3_column_int64(statement: number, column: number): bigint;
-  /** Called without the adapter, so it returns a BigInt. */
+  /** Returns a BigInt, so that all 64 bits are preserved. */
   sqlite3_last_insert_rowid(db: number): bigint;
-  /** Called without the adapter, so it takes a BigInt. */
+  /** Takes a BigInt, so that all 64 bits are preserved. */
   sqlite3_set_last_insert_rowid(db: number, rowid: bigint): void;
 }
 
 /** Stores at `result` the address of a column value of the row being changed. */
 export type GetChanged = (db: number, column: number, result: number) => number;
 
-/** `release` 0 is SQLITE_STATIC: the bytes stay where they are until the next reset. */
+/** If `release` is 0 (SQLITE_STATIC), the caller must keep the bytes valid until the next reset. */
 type BindParameters = [
   statement: number,
   index: number,
@@ -115,7 +115,7 @@ type WindowFunctionParameters = [
   ...[step: number, end: number, value: number, inverse: number, destroy: 0],
 ];
 
-/** Functions whose 64-bit results come as doubles, exact up to 2^53. */
+/** Functions whose 64-bit integer results are converted to doubles, which are exact up to 2^53. */
 interface Int64Functions {
   columnInteger(statement: number, column: number): number;
   changes(db: number): number;

@@ -4,7 +4,7 @@ import { WASM_PAGE_BYTES } from './webassembly.ts';
 /** The initial memory that SQLite's module requires. Untouched pages take no physical memory. */
 const INITIAL_BYTES = 8 * 1024 * 1024;
 
-/** Addresses have 32 bits, and the module itself allows no more than half of that. */
+/** Maximum heap size that SQLite's module allows: 2 GiB, half of the 32-bit address space. */
 const LIMIT_BYTES = 2 ** 31;
 
 /** The heap grows by a quarter at a time, but by at most this many bytes. */
@@ -14,7 +14,7 @@ const GROWTH_MAX = 64 * 1024 * 1024;
 export class GrowingHeap implements Heap {
   readonly memory: WebAssembly.Memory;
   bytes: Uint8Array<ArrayBuffer> = new Uint8Array();
-  /** The same bytes, for Node's functions that encode and decode text. */
+  /** The heap as a Buffer, for Node's functions that encode and decode text. */
   buffer: Buffer = Buffer.alloc(0);
   int32: Int32Array = new Int32Array();
   float64: Float64Array = new Float64Array();
@@ -37,7 +37,7 @@ export class GrowingHeap implements Heap {
     try {
       this.memory.grow(Math.ceil((wanted - now) / WASM_PAGE_BYTES));
     } catch {
-      // The machine has no memory left. To SQLite that is the same as the limit.
+      // The system is out of memory. Report it as if the heap had reached its size limit.
       return false;
     }
     this.#renewViews();

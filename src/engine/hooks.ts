@@ -49,7 +49,7 @@ export class Hooks {
         progress: (db) => ((this.#progress.get(db)?.() ?? true) ? 1 : 0),
         change: (...[, db = 0, kind = 0, database = 0, table = 0, before, after]) => {
           change.set(db, kind, database, table);
-          // The rowids are BigInts, because the signature declares them as `J`.
+          // The rowids are BigInts, because `SIGNATURES` declares them with the type letter `J`.
           change.rowidBefore = before as unknown as bigint;
           change.rowidAfter = after as unknown as bigint;
           this.#listeners.get(db)?.(change);

@@ -137,7 +137,7 @@ export class Instance {
 
 const adapters = new WeakMap<Signatures, WebAssembly.Module>();
 
-/** Assembled once per table of signatures, not once per instance. */
+/** Returns the adapter module for `signatures`. It is cached and shared by all instances. */
 function adapterOf(signatures: Signatures): WebAssembly.Module {
   const known = adapters.get(signatures);
   if (known !== undefined) return known;

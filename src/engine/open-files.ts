@@ -4,7 +4,7 @@ import type { VirtualFile } from './files.ts';
 import type { Callback, Instance } from './instance.ts';
 
 /**
- * Methods of sqlite3_io_methods in their order after its version; see
+ * The methods of sqlite3_io_methods, in the order of the C struct; see
  * https://www.sqlite.org/c3ref/io_methods.html.
  */
 const SIGNATURES = {
@@ -22,7 +22,7 @@ const SIGNATURES = {
   xDeviceCharacteristics: 'i:i',
 } as const;
 
-/** An open file in C is two words: its methods, and its number in our table. */
+/** Size of our `sqlite3_file` struct: a pointer to its methods, and its index in `OpenFiles`. */
 export const FILE_BYTES = 8;
 
 const SECTOR_BYTES = 4096;
@@ -40,7 +40,7 @@ const CONTROL_COMMIT_PHASETWO = 22;
 /** SQLite sends this as if it were a PRAGMA, before each transaction that writes. */
 const HINT = 'experimental_pragma_20251114';
 
-/** The files that one instance of SQLite has open, as C's `sqlite3_file` sees them. */
+/** Maps the `sqlite3_file` structs of one SQLite instance to their open `VirtualFile` objects. */
 export class OpenFiles {
   readonly #instance: Instance;
   readonly #files: (VirtualFile | undefined)[] = [];
@@ -75,7 +75,7 @@ export class OpenFiles {
     const { heap } = this.#instance;
     const files = this.#files;
     const at = (address: number): VirtualFile =>
-      must(files[heap.word(address + 4)], () => `No file is open at ${address}`);
+      must(files[heap.word(address + 4)], () => `No file is open at address ${address}`);
     return {
       xClose: (address) => {
         const file = at(address);

@@ -20,7 +20,7 @@ export class Parameters {
   readonly #count: number;
   #buffer = 0;
   #capacity = 0;
-  /** Where the next text or blob goes. */
+  /** Heap address at which the next text or blob is written. */
   #at = 0;
 
   constructor(instance: Instance, statement: number) {
@@ -29,12 +29,12 @@ export class Parameters {
     this.#count = instance.c.sqlite3_bind_parameter_count(statement);
   }
 
-  /** Bytes that the buffer takes. */
+  /** Size of the buffer in bytes. */
   get bytes(): number {
     return this.#capacity;
   }
 
-  /** Names with their prefix (`:id`), null for `?`; `?7` is a name too. */
+  /** Returns the parameter names with their prefix, such as `:id` or `?7`; null for a plain `?`. */
   names(): (string | null)[] {
     const { c, heap } = this.#instance;
     const names: (string | null)[] = [];

@@ -6,7 +6,7 @@
 
 import type { GrowingHeap } from './heap.ts';
 
-/** A statement's program, the expressions in the schema and the programs of triggers included. */
+/** A summary of a statement's bytecode, including the triggers and schema expressions it uses. */
 export interface Program {
   /** Number of instructions. */
   readonly length: number;

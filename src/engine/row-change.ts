@@ -6,7 +6,7 @@ import { FLAG, TYPE_OF_FLAGS, VALUE } from './value-layout.ts';
 /** SQLite's codes for what happens to a row. */
 export const CHANGE = { delete: 9, insert: 18, update: 23 } as const;
 
-/** `main`, as the first four bytes of a name, little endian. */
+/** The four bytes of the database name "main", read as a little-endian integer. */
 const MAIN = 0x6e69616d;
 
 /**

@@ -20,7 +20,7 @@ export class SourceText {
     this.#instance = instance;
   }
 
-  /** The address of the text from the character `from` on, with a zero byte at its end. */
+  /** Returns the heap address of `text.slice(from)`, stored as a zero-terminated C string. */
   place(text: string, from: number): number {
     if (this.#at !== 0 && from === this.#from && text === this.#text) return this.#at;
     const rest = text.slice(from);

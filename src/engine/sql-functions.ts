@@ -9,9 +9,9 @@ export interface FunctionDeclaration {
   readonly name: string;
   /** `window`: an aggregate that can also remove rows from its state. */
   readonly kind: 'scalar' | 'aggregate' | 'window';
-  /** How many arguments it takes; -1: any number. */
+  /** The number of arguments, or -1 for any number. */
   readonly arity: number;
-  /** The same arguments always give the same result, so it may be in an index. */
+  /** Whether equal arguments always produce equal results, which allows use in an index. */
   readonly isDeterministic: boolean;
   /** If true, views, triggers and other schema objects cannot use the function. */
   readonly isDirectOnly: boolean;
@@ -41,7 +41,7 @@ const DETERMINISTIC = 0x800;
 const DIRECT_ONLY = 0x80000;
 
 /** The error passed to SQLite for an unexpected exception; `Instance` stores the original. */
-const FAILURE = new SqliteError(RESULT.error, 'a function failed');
+const FAILURE = new SqliteError(RESULT.error, 'a user-defined SQL function failed');
 
 /** Replaces a group's aggregation after an error, because SQLite still requests its value. */
 const FAILED: Aggregation = { step: () => {}, inverse: () => {}, value: () => null };

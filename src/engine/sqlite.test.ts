@@ -20,7 +20,7 @@ test('a statement that needs too much heap ends with SQLITE_NOMEM and changes no
   }
   assert.throws(() => select(connection, 'SELECT ?', 'x'.repeat(2 ** 24)), { code: 7 });
   assert.throws(() => connection.prepare(`SELECT '${'x'.repeat(2 ** 24)}'`), { code: 7 });
-  // SQLite makes the zeros when they are read.
+  // SQLite allocates a zeroblob only when its value is read.
   assert.throws(() => select(connection, `SELECT zeroblob(${2 ** 24})`), { code: 7 });
   assert.deepEqual(select(connection, 'SELECT count(*), sum(length(a)) FROM t'), [sum]);
   assert.deepEqual(select(connection, 'PRAGMA integrity_check'), [['ok']]);

@@ -17,18 +17,20 @@ export interface SqliteOptions {
   /** The result of `loadModule()`, which may come from another thread. */
   readonly module: WebAssembly.Module;
   /**
-   * At least 8 MiB, at most 2 GiB. A statement that needs more fails with SQLITE_NOMEM and is
-   * rolled back. The heap never shrinks.
+   * Maximum heap size, from 8 MiB to 2 GiB. A statement that needs more fails with SQLITE_NOMEM and
+   * is rolled back. The heap never shrinks.
    */
   readonly heapBytesMax: number;
   readonly files: FileSystem;
-  /** Milliseconds since 1970, for `now`. Local time is UTC. */
+  /** Returns the time for SQL's 'now', in milliseconds since 1970. The local time zone is UTC. */
   readonly clock: () => number;
   /** Source of random bytes. Default: the operating system's. */
   readonly random?: (into: Uint8Array) => void;
   /** User-defined functions, which are added to every connection. */
   readonly functions?: readonly SqlFunction[];
-  /** SQLite counts the bytes that it allocates, which `PRAGMA hard_heap_limit` needs. Slower. */
+  /**
+   * Whether SQLite tracks its memory use. This is slower, but `PRAGMA hard_heap_limit` needs it.
+   */
   readonly countsMemory?: boolean;
 }
 
@@ -115,7 +117,7 @@ function start(options: SqliteOptions): Running {
   const instance = new Instance(module, heapBytesMax);
   const { c, heap } = instance;
   const sourceId = heap.cString(c.sqlite3_sourceid());
-  assert(sourceId === SOURCE_ID, () => `SQLite is ${sourceId}, not ${SOURCE_ID}`);
+  assert(sourceId === SOURCE_ID, () => `Expected SQLite build ${SOURCE_ID}, found ${sourceId}`);
   c.sqlite3__wasm_config_i(CONFIG_MEMORY_STATISTICS, options.countsMemory === true ? 1 : 0);
   c.sqlite3_initialize();
   const openFiles = registerVfs(instance, { files, clock, random });

@@ -61,7 +61,7 @@ export class Statement implements RowSource {
   /** Address of the row's values (`value-layout.ts`); 0 if the public API must be used. */
   #values = 0;
   #columns: readonly Column[] | null = null;
-  /** How often SQLite had prepared the statement again when `#columns` were read. */
+  /** The statement's re-prepare count at the time `#columns` was cached. */
   #columnsOf = 0;
 
   /** Takes ownership of the `sqlite3_stmt` at `address`; `onFinalized` is called once. */
@@ -164,7 +164,7 @@ export class Statement implements RowSource {
     throw error;
   }
 
-  /** Ends the execution, so that the next one can be bound. */
+  /** Resets the statement, so that it can be bound and executed again. */
   reset(): void {
     this.#values = 0;
     this.#instance.c.sqlite3_reset(this.#open());
@@ -226,7 +226,7 @@ export class Statement implements RowSource {
     return this.#instance.heap.bytes;
   }
 
-  /** 0 when the layout of values is unknown, or there is no row. */
+  /** Returns the value's SQLite flags, or 0 if the memory layout is unknown or there is no row. */
   #flagsOf(column: number): number {
     if (this.#values === 0) return 0;
     return this.#instance.heap.word(this.#values + VALUE.bytes * column + VALUE.flags);

@@ -32,7 +32,7 @@ export function systemCalls(
   return imports;
 }
 
-/** C's `struct tm` in UTC: ten integers, offset from UTC last. */
+/** Converts a time to the ten integers of C's `struct tm`, in UTC. The last is the UTC offset. */
 function brokenDownTime(ms: number): number[] {
   const date = new Date(ms);
   const year = date.getUTCFullYear();

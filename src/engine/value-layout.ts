@@ -1,7 +1,7 @@
 /**
- * How SQLite's C code holds the values of a row: an array of `struct sqlite3_value`. Reading it
- * here spares two or three calls per value. It is no public interface, so `self-test.ts` compares
- * it with the public functions before it is used.
+ * The memory layout of a row in SQLite: an array of `struct sqlite3_value`. Reading it directly
+ * saves two or three calls per value. The layout is not a public interface, so `self-test.ts`
+ * checks it against the public functions before it is used.
  */
 
 import { TYPE } from '../result/row-source.ts';
@@ -9,7 +9,7 @@ import { TYPE } from '../result/row-source.ts';
 /** Size of one value, and the offsets of its fields. An INTEGER or REAL is at offset 0. */
 export const VALUE = { bytes: 40, address: 8, length: 12, flags: 16 } as const;
 
-/** Bits of the flags. */
+/** Bits of the `flags` field of `struct sqlite3_value`. */
 export const FLAG = {
   null: 0x01,
   text: 0x02,

@@ -39,7 +39,7 @@ const STRUCT_VERSION = 2;
 
 const NAME_BYTES_MAX = 512;
 
-/** From noon of 24 November 4714 BC, where Julian days begin, to 1970. */
+/** Milliseconds from the start of Julian days (noon on 24 November 4714 BC) to 1970. */
 const JULIAN_1970_MS = 210_866_760_000_000;
 
 /**

@@ -33,5 +33,5 @@ declare global {
   }
 }
 
-/** A page of WebAssembly's memory. */
+/** Size of a WebAssembly memory page. */
 export const WASM_PAGE_BYTES = 65_536;

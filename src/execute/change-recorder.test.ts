@@ -14,7 +14,7 @@ import { DEFAULT_LIMITS, type Limits, type Work } from './work.ts';
 
 const FORMAT = formatToNumber(PLAIN_FORMAT);
 
-/** A database whose changes are recorded, and another one that follows them. */
+/** A database whose changes are recorded, and a copy on which they are replayed. */
 class Followed {
   readonly connection: Connection = openEmpty();
   readonly copy: Connection = openEmpty();
@@ -38,7 +38,7 @@ class Followed {
         else transactions.at(-1)?.push(change);
       assert.ok(reader.isWhole);
     }
-    assert.deepEqual(transactions.pop(), [], 'a transaction has no end');
+    assert.deepEqual(transactions.pop(), [], 'the last recorded transaction is incomplete');
     return transactions;
   }
 

@@ -194,7 +194,7 @@ export class ChangeRecorder {
   }
 
   #open(): Connection {
-    if (this.#connection === null) throw new Error('The recorder has no connection');
+    if (this.#connection === null) throw new Error('The change recorder has no connection');
     return this.#connection;
   }
 }

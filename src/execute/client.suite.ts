@@ -9,7 +9,7 @@ import { formatToNumber, PLAIN_FORMAT, type ResultFormat } from '../result/forma
 import { Runner } from './runner.ts';
 import { DEFAULT_LIMITS, type Done, type Limits, type Unfinished, type Work } from './work.ts';
 
-/** Values with names. */
+/** Named parameter values. */
 type Named = Readonly<Record<string, Value>>;
 
 /** A statement as clients send it: its text, or its text and values. */

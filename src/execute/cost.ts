@@ -17,7 +17,8 @@ const SLOW_CALLS_MAX = 16;
 const SLOW_BYTES_MAX = 1024;
 
 /**
- * Limit on instruction count times value size: each may scan a whole value, at 3 to 5 ns a byte.
+ * Limit on a statement's instruction count multiplied by its largest value size. Each instruction
+ * may scan a whole value, at 3 to 5 ns per byte.
  */
 const PASS_BYTES_MAX = 16_777_216;
 

@@ -125,6 +125,6 @@ test('dump() writes only some tables, with all that belongs to them', () => {
   assert.equal(loaded.prepare("SELECT * FROM notes('needle')").all().length, 1);
   assert.throws(() => dumpOf(source, ['notes', 'missing']), {
     code: 'invalid-request',
-    message: 'there is no table missing',
+    message: 'no such table: missing',
   });
 });

@@ -23,7 +23,10 @@ const PART_BYTES = 65_536;
 const NUL = 0;
 const CARRIAGE_RETURN = 13;
 
-/** Matches objects of the tables in the JSON array `?1` (empty: all) and of their shadow tables. */
+/**
+ * An SQL condition that selects the schema objects to dump: those that belong to the tables in the
+ * JSON array `?1`, or to their shadow tables. An empty array selects everything.
+ */
 const CHOSEN = `
   ?1 = '[]' OR tbl_name COLLATE NOCASE IN (SELECT value FROM json_each(?1)) OR EXISTS (
     SELECT 1 FROM sqlite_schema v JOIN json_each(?1) ON v.name = value COLLATE NOCASE
@@ -51,7 +54,7 @@ const INTERNAL: Readonly<Record<string, string>> = {
 /**
  * Writes the database, or only `tables` of it, to `send`.
  *
- * @throws {QuorliteError} `invalid-request` when one of them does not exist
+ * @throws {QuorliteError} `invalid-request` if one of `tables` does not exist
  */
 export function dump(connection: Connection, tables: readonly string[], send: SendPiece): void {
   new Dump(connection, send).write(JSON.stringify(tables));
@@ -71,7 +74,7 @@ class Dump {
 
   write(tables: string): void {
     for (const [name] of this.#select(UNKNOWN, tables))
-      throw new QuorliteError('invalid-request', `there is no table ${name}`);
+      throw new QuorliteError('invalid-request', `no such table: ${name}`);
     this.#text('PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n');
     for (const name of ['application_id', 'user_version'])
       for (const [value] of this.#select(`PRAGMA ${name}`))
@@ -106,7 +109,7 @@ class Dump {
     );
   }
 
-  /** Writes the rows of `table`, preceded by `before` if there are any. */
+  /** Writes the rows of `table`. If it has any, the SQL in `before` is written first. */
   #rows(table: string, before: string): void {
     const name = `"${table.replaceAll('"', '""')}"`;
     const [[columns] = []] = this.#select(COLUMNS, table);
@@ -146,7 +149,8 @@ class Dump {
   }
 
   /**
-   * Uses hex for text with NUL, which ends SQL, or CR, which SQLite's shell drops at a line end.
+   * Writes a text value. Uses hex if it contains NUL, which would end the SQL, or CR, which
+   * SQLite's shell drops at the end of a line.
    */
   #textValue(bytes: Buffer): void {
     if (bytes.includes(NUL) || bytes.includes(CARRIAGE_RETURN)) {

@@ -126,9 +126,9 @@ export class Executor {
     const { mode, transaction } = this.#work;
     if (isRead && pragma === null) return;
     if (mode === 'read' && !isRead && (pragma === null || pragma.kind === 'native'))
-      throw new SqliteError(RESULT.readonly, 'the request is a read');
+      throw new SqliteError(RESULT.readonly, 'cannot write in a read-only request');
     if (transaction && (control === 'COMMIT' || control === 'ROLLBACK')) {
-      const message = `cannot ${control.toLowerCase()} - the request is a transaction itself`;
+      const message = `cannot ${control.toLowerCase()} - the request runs as one transaction`;
       throw new SqliteError(RESULT.error, message);
     }
     // Move to a worker now: connection-local state cannot be moved later, and CREATE TABLE … AS may
@@ -168,7 +168,8 @@ export class Executor {
   }
 
   /**
-   * Whether settings may change. If not, the PRAGMA is ignored: drivers send it on each connect.
+   * Whether this request may change database settings. If not, such a PRAGMA is ignored instead of
+   * rejected, because drivers send it whenever they connect.
    */
   get #maySet(): boolean {
     return !this.#session.connection.inTransaction && this.#work.rights === undefined;
@@ -201,7 +202,7 @@ export class Executor {
     const { budget, resultBytesMax, rowsMax } = this.#limits;
     const isBudget = budget !== null && this.#writer.length > budget.resultBytesMax;
     const limit = `${rowsMax} rows or ${resultBytesMax} bytes`;
-    const reason = `result too large: more than ${limit}; ask for it in parts`;
+    const reason = `result too large: more than ${limit}; fetch fewer rows per request`;
     this.#session.watch.interrupt(isBudget ? new OverBudget() : reason);
   }
 

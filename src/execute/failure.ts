@@ -40,11 +40,11 @@ function messageOf(
   { guard, valueBytesMax }: Session,
 ): string {
   if (primary === RESULT.nomem)
-    return 'out of memory: the statement exceeded its memory limit; do less at once';
+    return 'out of memory: the statement exceeded its memory limit; process less data at once';
   if (primary === RESULT.toobig)
-    return `${message}: the limit is ${valueBytesMax} bytes; store it in parts`;
+    return `${message}: the limit is ${valueBytesMax} bytes; split the value into smaller ones`;
   if (primary === RESULT.full)
-    return `${message}: it has reached its size limit; delete something, or raise the limit`;
+    return `${message}: the database has reached its size limit; delete data or raise the limit`;
   if (primary === RESULT.readonly) return WRITE_REFUSED;
   if (primary === RESULT.constraint && code !== RAISED) return guard.describeConstraint(message);
   return guard.reason ?? message;

@@ -36,7 +36,7 @@ test('run() hides internally attached databases from clients', () => {
     "SELECT * FROM pragma_table_info('secret', 'ours')",
   ])
     assert.match(JSON.stringify(client.run([sql])), /"unknown database ours"/, sql);
-  // This also holds for a cached statement that once referred to the client's own table.
+  // Access is also denied to a cached statement that once referred to the client's own table.
   client.run(['CREATE TABLE secret(a)', 'SELECT a FROM main.secret', 'SELECT a FROM secret']);
   client.run(['DROP TABLE main.secret']);
   assert.match(JSON.stringify(client.run(['SELECT a FROM secret'])), /unknown database/);

@@ -36,18 +36,18 @@ const ACTION = {
  */
 const SCHEMA_CHANGES: ReadonlySet<number> = new Set([1, 2, 7, 8, 10, 11, 16, 17, 26, 29, 30]);
 
-/** The schema table, which has a row per object. SQLite uses both names for the temporary one. */
+/** Matches the schema table. SQLite may report the temporary schema under either name. */
 const SCHEMA_TABLE = /^sqlite_(?:temp_)?master$/;
 
 /** One message for missing and for forbidden objects, so that it does not reveal which exist. */
-const NOT_PERMITTED =
-  'no such table, column or function, or something that this user has no right to use';
+const NOT_PERMITTED = 'no such table, column or function, or this user has no right to use it';
 
 const JOINS_BY_NAME =
   'Cannot use USING or NATURAL JOIN with per-table rights: join with ON instead';
 
 const TEXT_IN_DOUBLE_QUOTES =
-  'Cannot use this view with per-table rights: put its strings in single quotes';
+  'Cannot use this view with per-table rights: its definition ' +
+  'must put string literals in single quotes';
 
 /** SQLite's VACUUM attaches a database of this name for itself. */
 const VACUUM_PREFIX = 'vacuum_';
@@ -63,7 +63,7 @@ export const STACK_BYTES_MAX = 262_144;
 
 /** Facts that the authorizer collected while SQLite prepared a statement. */
 export interface Observed {
-  /** BEGIN, COMMIT, ROLLBACK or SAVEPOINT, which stands for RELEASE and ROLLBACK TO too. */
+  /** The transaction command: BEGIN, COMMIT, ROLLBACK, or SAVEPOINT for any savepoint command. */
   control: string | null;
   pragma: PragmaUse | null;
   /** Whether the statement creates a temporary object, which only this connection sees. */
@@ -113,7 +113,7 @@ export class Guard {
       // Check limits here too: SQLite rarely calls the progress handler while it prepares.
       if (watch.isOver(1)) return DENY;
       if (connection.stackBytes > STACK_BYTES_MAX)
-        return this.#deny('nested too deeply, through triggers, foreign keys or views');
+        return this.#deny('triggers, foreign keys or views are nested too deeply');
       if (!this.#isPermitted(action, first ?? '', second, { database, user }))
         return this.#deny(NOT_PERMITTED);
       return this.#decide(action, first ?? '', second, database);
@@ -237,7 +237,7 @@ export class Guard {
     if (action === ACTION.attach || action === ACTION.detach) return this.#attach(first);
     if (action === ACTION.pragma) return this.#pragma(first, second);
     if (action === ACTION.createVirtualTable && database === 'temp')
-      return this.#deny('Cannot create a temporary virtual table; create it in the database');
+      return this.#deny('Cannot create a temporary virtual table; create it in the main database');
     this.#noteSchemaChange(action, first);
     if (observed === null) return this.#whileExecuted();
     if (action === ACTION.transaction) observed.control = first;
@@ -287,11 +287,13 @@ export class Guard {
     if (this.#observed !== null)
       return this.#deny(
         'Cannot ATTACH or DETACH a database: a request sees one database only; ' +
-          'copy the tables into this one',
+          'copy the tables into this database',
       );
     // A running VACUUM attaches an unnamed database; VACUUM INTO attaches a file.
     if (file === '') return OK;
-    return this.#deny('Cannot VACUUM INTO a file: it would be on one node only; take a backup');
+    return this.#deny(
+      'Cannot VACUUM INTO a file: the file would exist on one node only; take a backup instead',
+    );
   }
 
   #pragma(name: string, value: string | null): number {

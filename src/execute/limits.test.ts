@@ -70,7 +70,7 @@ test('run() rejects nesting that would overflow the stack of SQLite', () => {
     }),
   );
   const results = client.run(['INSERT INTO t0 VALUES (1)', 'INSERT INTO t600 VALUES (1)']);
-  assert.match(JSON.stringify(results[0]), /^{"error":"nested too deeply/);
+  assert.match(JSON.stringify(results[0]), /^{"error":"triggers, .* nested too deeply/);
   assert.deepEqual(client.rows('SELECT a FROM t699'), [[1]]);
 });
 
@@ -101,7 +101,7 @@ test('run() counts slow functions in triggers, constraints and generated columns
       client.try([['INSERT INTO t(a) VALUES (?)', 'a'.repeat(length)]], { budget: PLENTY }).kind;
     assert.equal(insert(2000), 'done');
     client.run([schema]);
-    // The statement was prepared before.
+    // The INSERT was prepared and cached before the schema changed.
     assert.deepEqual([insert(1), insert(2000)], ['done', 'unfinished'], schema);
   }
 });
@@ -205,9 +205,9 @@ test('run() returns an error in place of results that are too large', () => {
 test('run() suggests a remedy when memory runs out or a value is too large', () => {
   const client = new Client(undefined, 2 ** 24);
   const sort = `${count('1000000')} SELECT n, randomblob(100) AS b FROM c ORDER BY b`;
-  assert.match(JSON.stringify(client.run([sort], { rows: true })), /out of memory: .*do less/);
+  assert.match(JSON.stringify(client.run([sort], { rows: true })), /out of memory: .*less data/);
   const large = 'SELECT zeroblob(2000000000)';
-  assert.match(JSON.stringify(client.run([large])), /too big: the limit is \d+ bytes; store/);
+  assert.match(JSON.stringify(client.run([large])), /too big: the limit is \d+ bytes; split/);
   assert.deepEqual(client.rows('SELECT 1'), [[1]]);
 });
 

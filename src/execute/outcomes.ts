@@ -7,22 +7,22 @@ export type Unsuccessful = readonly (readonly [text: number, outcome: 'error' | 
 export class Outcomes {
   readonly #unsuccessful: Map<number, 'error' | 'skipped'>;
 
-  /** `before` holds the outcomes of the texts that another connection has already run. */
+  /** `before` holds the outcomes of the SQL texts that another connection has already run. */
   constructor(before: Unsuccessful) {
     this.#unsuccessful = new Map(before);
   }
 
-  /** Records that a text failed or was skipped. All others count as successful. */
+  /** Records that an SQL text failed or was skipped. All others count as successful. */
   note(text: number, outcome: 'error' | 'skipped'): void {
     this.#unsuccessful.set(text, outcome);
   }
 
-  /** Returns the unsuccessful texts before the index `text`. */
+  /** Returns the SQL texts before the index `text` that failed or were skipped. */
   before(text: number): Unsuccessful {
     return [...this.#unsuccessful].filter(([at]) => at < text);
   }
 
-  /** Whether `condition` holds when `next` is the next text. */
+  /** Evaluates `condition` just before the SQL text at index `next` runs. */
   meet(
     condition: Condition,
     now: { readonly next: number; readonly isAutocommit: boolean },

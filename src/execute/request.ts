@@ -1,8 +1,9 @@
 /**
- * One client's request on one connection, text by text and statement by statement.
+ * Executes one client request on one connection. A request is a list of SQL texts, and each SQL
+ * text may contain several statements.
  *
- * Invariant: at `#safe` no transaction is open, and all that comes before it is committed. What
- * comes after it can be undone, so that another connection can continue from there.
+ * Invariant: at the resume point `#safe`, no transaction is open and all earlier statements are
+ * committed. Later ones can be undone, so that another connection can continue from there.
  */
 
 import { must } from '../base/assert.ts';
@@ -35,7 +36,7 @@ const FOREIGN_KEY = 787;
 const LEFT_OPEN: StatementFailure = {
   message:
     'Cannot leave a transaction open at the end of a request: it was rolled back; ' +
-    'send BEGIN and COMMIT together, or ask for a transaction with the request',
+    'send BEGIN and COMMIT in the same request, or set the "transaction" option of the request',
   code: null,
 };
 const WAS_OPEN: StatementFailure = {
@@ -64,7 +65,7 @@ export class Request {
   readonly #isOne: boolean;
   /** The position in the request at which this connection started. */
   readonly #start: Place;
-  /** The next statement, as in `Place`. */
+  /** The position of the next statement; see `Place` for the meaning of these fields. */
   #text = 0;
   #from = 0;
   #used = 0;
@@ -72,7 +73,7 @@ export class Request {
   #length = 0;
   /** The last point from which another connection can resume the request. */
   #safe: Safe | null = null;
-  /** The text that began the client's transaction, and the length of the results before. */
+  /** Where the client's transaction began: the SQL text's index, and the result length then. */
   #opened: { readonly text: number; readonly length: number } | null;
   #isStopped = false;
 
@@ -165,7 +166,9 @@ export class Request {
     this.#outcomes.note(this.#text, 'skipped');
   }
 
-  /** A text may hold several statements: the result is that of the last one, or the first error. */
+  /**
+   * Runs all statements of one SQL text. The result is that of the last one, or the first error.
+   */
   #runText(given: Statement): void {
     const { guard } = this.#session;
     const { sql } = given;
@@ -189,7 +192,7 @@ export class Request {
     }
   }
 
-  /** Prepares the next statement of the text; null when there is none. */
+  /** Prepares the next statement of `sql`. Returns null if none is left. */
   #next(sql: string): Compiled | null {
     const { budget } = this.#limits;
     if (!this.#isOne && this.#opened === null) this.#safe = this.#here();
@@ -284,7 +287,7 @@ export class Request {
   #endOpen({ length, text }: { readonly length: number; readonly text: number }): void {
     const { budget } = this.#limits;
     if (this.#work.mayStayOpen === true) {
-      // Such a transaction must run on a dedicated connection from its first statement.
+      // A transaction that stays open must run on a dedicated connection from its start.
       const place = this.#safe?.place ?? this.#start;
       const isFirst = place.text === this.#start.text && place.from === this.#start.from;
       if (budget !== null || !isFirst) throw new OverBudget();

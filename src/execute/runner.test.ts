@@ -124,7 +124,7 @@ test('run() takes linear time for 16,000 results in one request', (t) => {
   const { mock } = t.mock.method(typedArray, 'set');
   const startedAt = performance.now();
   const outcome = client.try(said, { mode: 'read' });
-  // It took 19 s when it was quadratic, and takes 20 ms.
+  // This takes about 20 ms. An earlier, quadratic implementation took 19 s.
   assert.ok(performance.now() - startedAt < 5_000);
   const copied = mock.calls.reduce((sum, { arguments: [from] }) => sum + from.length, 0);
   assert.ok(copied < 2 * outcome.results.length, `${copied} bytes were copied`);
@@ -133,7 +133,7 @@ test('run() takes linear time for 16,000 results in one request', (t) => {
 test('run() rejects a text with a NUL character, where SQLite would stop reading', () => {
   const client = withTable();
   const [result] = client.run(['INSERT INTO t(a) VALUES (1)\0; DROP TABLE t']);
-  assert.match(JSON.stringify(result), /NUL character \(at 27\)/);
+  assert.match(JSON.stringify(result), /NUL character at offset 27/);
   assert.deepEqual(client.rows('SELECT count(*) FROM t'), [[0]]);
 });
 

@@ -113,7 +113,7 @@ export class Session {
     this.recorder?.settle();
   }
 
-  /** Does nothing when SQLite has rolled back by itself. */
+  /** Rolls back the open transaction, unless SQLite has already done so. */
   rollback(): void {
     this.isLost = false;
     if (!this.connection.inTransaction) return;

@@ -7,22 +7,22 @@ import { type Guard, NOTHING_OBSERVED, type Observed } from './guard.ts';
 import { schemaOf, textFrom } from './schema.ts';
 
 /**
- * Bytes that the prepared statements of one connection may take, texts included. One takes 1 to
- * 5 KB, so this is a few thousand.
+ * Memory limit for the cached statements of one connection, including their SQL. A statement takes
+ * 1 to 5 KB, so a few thousand fit.
  */
 const BYTES_MAX = 8_388_608;
 
 /** Longer SQL takes milliseconds to prepare, which is too long for the main thread. */
 export const SHORT_TEXT_LENGTH = 20_000;
 
-/** One statement of a client's text. */
+/** One prepared statement from a client's SQL text. */
 export interface Compiled extends Readonly<Observed> {
   readonly statement: Statement;
   /** Offset in the SQL text where the next statement starts. */
   readonly end: number;
   /** Whether the statement is read-only, and so can run on any connection. */
   readonly isRead: boolean;
-  /** Largest value size at which every step is short; 0 if a step can be slow at any size. */
+  /** Largest value size at which the statement can be interrupted in time; 0 if there is none. */
   readonly valueBytesMax: number;
   /** Memory that the statement takes in the cache; 0 if it is not cached. */
   readonly bytes: number;
@@ -127,7 +127,7 @@ export class Statements {
     // SQLite would silently ignore everything after the NUL.
     if (nul >= 0) {
       const remedy = 'pass the value as a parameter, or write it with char(0)';
-      const message = `Cannot execute a statement with a NUL character (at ${nul}): ${remedy}`;
+      const message = `Cannot execute a statement with a NUL character at offset ${nul}: ${remedy}`;
       throw new SqliteError(RESULT.error, message);
     }
     const { result, observed } = this.#prepareCurrent(sql, from);

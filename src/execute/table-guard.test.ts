@@ -27,8 +27,7 @@ const SCHEMA = [
      UPDATE city SET name = new.name WHERE id = new.id; END`,
 ];
 
-const DENIED =
-  /^\[\{"error":"no such table, column or function, or something that this user has no right/;
+const DENIED = /^\[\{"error":"no such table, column or function, or this user has no right/;
 
 function client(): Client {
   const client = new Client();
@@ -162,7 +161,7 @@ test('a restricted client can use the tables that it has rights for', () => {
     'BEGIN; DELETE FROM city; COMMIT',
   ];
   for (const sql of allowed) assert.doesNotMatch(say(everybody, sql, rights), /error/, sql);
-  // Its trigger used tables that the client may not use.
+  // A trigger wrote to the table `log`, although the client has no rights on it.
   assert.deepEqual(everybody.rows('SELECT word FROM log'), [['xyzzy']]);
   assert.deepEqual(everybody.rows('PRAGMA foreign_keys'), [[0]]);
   const reader = { reads: null, writes: [] };

@@ -69,7 +69,7 @@ export class TableGuard {
   #isAsked = false;
   /** Whether a view or trigger uses tables that the client may not access directly. */
   hasOthers = false;
-  /** The views that use such tables. */
+  /** The views that use tables that the client may not access directly. */
   views: readonly string[] = [];
 
   constructor({ reads, writes }: TableRights) {

@@ -5,7 +5,7 @@ import type { Budget, Limits } from './work.ts';
 /** Steps between calls of the progress handler: 30 to 60 µs, for an overhead below 1 %. */
 const STEPS = 1_000;
 
-/** The shorter interval under a budget: even a few function calls can block the event loop. */
+/** Steps between progress handler calls on the main thread, which must not block for long. */
 const BUDGET_STEPS = 100;
 
 /** SQLITE_LIMIT_VDBE_OP: instructions of one program. */
@@ -131,6 +131,6 @@ export class Watch {
       return new OverBudget();
     if (now - this.#startedAt <= statementMs) return stop();
     const limit = `${this.#isRead ? 'query' : 'execute'} timeout: stopped after ${statementMs} ms`;
-    return `${limit}; do less at once, or allow more time`;
+    return `${limit}; process less data at once, or raise the timeout`;
   }
 }

@@ -4,7 +4,7 @@ import type { Unsuccessful } from './outcomes.ts';
 
 /** A client's request, as it is executed on one connection. */
 export interface Work extends Asked {
-  /** `read` refuses everything that changes the database. */
+  /** In mode `read`, statements that would change the database are rejected. */
   readonly mode: 'write' | 'read';
   /** Whether the request may leave a transaction open. By default that is an error. */
   readonly mayStayOpen?: boolean;

@@ -85,7 +85,7 @@ test('an unsupported result type is an error that names the function', () => {
     return () => void adapt('f', { call: () => result as Value }).call([]);
   };
   assert.throws(giving(new Date(0)), { message: /^f\(\): Cannot store \[object Date\]: / });
-  assert.throws(giving(2n ** 64n), { message: /^f\(\): .* integers have 64 bits$/ });
+  assert.throws(giving(2n ** 64n), { message: /^f\(\): .* integers must fit in 64 bits$/ });
   const promise = /^f\(\) returned a promise, but SQL functions are synchronous$/;
   // The second promise would end the process if its rejection were unhandled.
   assert.throws(giving(Promise.resolve(1)), { message: promise });

@@ -21,13 +21,13 @@ test('checkExports() takes functions, and objects with options', () => {
 
 test('checkExports() names the export that is wrong, and why', () => {
   const refused: [exported: Record<string, unknown>, message: RegExp][] = [
-    [{}, /^it exports nothing$/],
+    [{}, /^the module has no exports$/],
     [{ version: 7 }, /^export "version": it must be a function, or an object with "call" or/],
     [{ nothing: null }, /^export "nothing": it must be a function/],
-    [{ default: step }, /^export "default": export each function by its own name$/],
-    [{ low: step, LOW: step }, /^export "LOW": another one differs only in upper and lower case/],
-    [{ a: { call: step, determinstic: true } }, /^export "a": there is no option "determinstic", /],
-    [{ a: { call: step, step } }, /there is no option "step"/],
+    [{ default: step }, /^export "default": use a named export for each function$/],
+    [{ low: step, LOW: step }, /^export "LOW": another export has the same name/],
+    [{ a: { call: step, determinstic: true } }, /^export "a": unknown option "determinstic"; /],
+    [{ a: { call: step, step } }, /unknown option "step"/],
     [{ a: { step: 'x' } }, /^export "a": "step" must be a function$/],
     [{ a: { call: step, varargs: 1 } }, /^export "a": "varargs" must be a boolean$/],
     [

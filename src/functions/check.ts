@@ -27,13 +27,13 @@ export function checkExports(
   const functions = new Map<string, ScalarFunction | AggregateFunction>();
   const known = new Set<string>();
   for (const [name, given] of Object.entries(exported)) {
-    if (name === 'default') throw refused(name, 'export each function by its own name');
+    if (name === 'default') throw refused(name, 'use a named export for each function');
     if (known.has(name.toLowerCase()))
-      throw refused(name, 'another one differs only in upper and lower case, which SQL ignores');
+      throw refused(name, 'another export has the same name, and SQL ignores letter case');
     known.add(name.toLowerCase());
     functions.set(name, checkOne(name, typeof given === 'function' ? { call: given } : given));
   }
-  if (functions.size === 0) throw new QuorliteError('configuration', 'it exports nothing');
+  if (functions.size === 0) throw new QuorliteError('configuration', 'the module has no exports');
   return functions;
 }
 
@@ -50,7 +50,7 @@ function checkOne(name: string, given: unknown): ScalarFunction | AggregateFunct
   for (const [key, value] of Object.entries(given)) {
     const type = types[key];
     if (type === undefined)
-      throw refused(name, `there is no option "${key}", only ${Object.keys(types).join(', ')}`);
+      throw refused(name, `unknown option "${key}"; use ${Object.keys(types).join(', ')}`);
     if (value !== undefined && type !== 'any' && typeof value !== type)
       throw refused(name, `"${key}" must be a ${type}`);
   }

@@ -39,12 +39,15 @@ test('declareFunctions() lists exports without loading the module on this thread
 test('declareFunctions() says which file cannot be used, and why', async () => {
   const refused: [text: string, message: RegExp][] = [
     ['export const port = 4001', /: export "port": it must be a function/],
-    ['export function Upper() {}', /: export "Upper": SQLite has a function of this name; choose/],
-    ['export function a() { return 1 +; }', /: Unexpected token ';'; to see where, run: node \S+$/],
+    ['export function Upper() {}', /: export "Upper": SQLite has a built-in function of this name/],
+    [
+      'export function a() { return 1 +; }',
+      /: Unexpected token ';'; to locate the error, run: node \S+$/,
+    ],
     ["import './missing.mjs'", /: Cannot find module .*missing\.mjs/],
     ["throw new Error('no licence')", /: no licence$/],
-    ['process.exit(0)', /: its thread exited during loading$/],
-    ['await new Promise(() => {})', /: its thread exited during loading$/],
+    ['process.exit(0)', /: the worker thread exited while loading the module$/],
+    ['await new Promise(() => {})', /: the worker thread exited while loading the module$/],
   ];
   for (const [text, reason] of refused) {
     const url = moduleOf(text);

@@ -7,7 +7,7 @@ import { loadModule } from '../engine/module.ts';
 import type { FunctionDeclaration } from '../engine/sql-functions.ts';
 import { notLoaded } from './load.ts';
 
-/** A module with functions, and what it exports. Threads that run them load it themselves. */
+/** A module of user-defined SQL functions, and their declarations. Each worker loads it itself. */
 export interface FunctionsFile {
   readonly url: string;
   readonly declarations: readonly FunctionDeclaration[];
@@ -38,10 +38,10 @@ export async function declareFunctions(url: string): Promise<FunctionsFile> {
   const worker = new Worker(DECLARING, { workerData });
   const ended = new AbortController();
   const late = setTimeout(() => {
-    ended.abort(`it did not load within ${LOAD_MS / 1000} s`);
+    ended.abort(`the module did not load within ${LOAD_MS / 1000} s`);
   }, LOAD_MS);
   worker.once('exit', () => {
-    ended.abort('its thread exited during loading');
+    ended.abort('the worker thread exited while loading the module');
   });
   try {
     const [declared] = (await once(worker, 'message', ended)) as [Declared];

@@ -15,7 +15,7 @@ const HEAP_BYTES_MAX = 16_777_216;
 const { url, module } = workerData as DeclaringData;
 void declare().then((declared) => parentPort?.postMessage(declared));
 
-/** Never rejects; a module that waits forever ends the thread. */
+/** Loads the module. Never rejects; if its import can never finish, the thread exits. */
 async function declare(): Promise<Declared> {
   try {
     const functions = await loadFunctions(url, refuseKnown);
@@ -42,7 +42,7 @@ function refuseKnown(functions: readonly SqlFunction[]): void {
   for (const { name } of functions) {
     statement?.bind([name]);
     if (statement?.step() === true)
-      throw refused(name, 'SQLite has a function of this name; choose another one');
+      throw refused(name, 'SQLite has a built-in function of this name; rename the export');
     statement?.reset();
   }
 }

@@ -9,11 +9,11 @@ export interface FunctionOptions {
    * generated column. Default false.
    */
   readonly deterministic?: boolean;
-  /** Views, triggers and the rest of the schema cannot use it. Default false. */
+  /** If true, views, triggers and other schema objects cannot use the function. Default false. */
   readonly directOnly?: boolean;
-  /** Any number of arguments. Default: as many as the JavaScript function has parameters. */
+  /** Whether any number of arguments is accepted. By default it must match the parameter count. */
   readonly varargs?: boolean;
-  /** `bigint`: every INTEGER comes as a bigint; default: only those beyond 2^53. */
+  /** With `bigint`, all INTEGER arguments are bigints. By default only those beyond 2^53 are. */
   readonly integers?: 'number' | 'bigint';
 }
 

@@ -28,7 +28,7 @@ export async function loadFunctions(
 export function notLoaded(url: string, cause: unknown): QuorliteError {
   const file = url.startsWith('file:') ? fileURLToPath(url) : url;
   // V8's message does not include the location of a syntax error.
-  const remedy = cause instanceof SyntaxError ? `; to see where, run: node ${file}` : '';
+  const remedy = cause instanceof SyntaxError ? `; to locate the error, run: node ${file}` : '';
   const message = `Cannot load functions from ${file}: ${messageOf(cause)}${remedy}`;
   return new QuorliteError('configuration', message, { cause });
 }

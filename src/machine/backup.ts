@@ -28,7 +28,7 @@ export class VacuumedFile extends TemporaryFile {
 export interface BackupSource {
   /** Stays pinned at the state being backed up until the backup ends. */
   readonly reader: PageReader;
-  /** Opens a connection to the same state. Its file system maps `VACUUMED` to a `VacuumedFile`. */
+  /** Opens a connection to the state being backed up. It can VACUUM INTO the file `VACUUMED`. */
   readonly connect: () => Connection;
   readonly vacuumed: () => VacuumedFile | null;
 }
@@ -63,7 +63,7 @@ export function writeBackup(
 interface Pages {
   readonly pageCount: number;
   readonly isWal: boolean;
-  /** Copies `length` bytes from `offset` on to `into`, from `at` on. */
+  /** Copies `length` bytes at `offset` of the file to position `at` of the buffer `into`. */
   readonly read: (offset: number, length: number, into: Uint8Array, at: number) => void;
 }
 

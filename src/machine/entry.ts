@@ -9,11 +9,11 @@
  *     u8     settings              after the entry: 1 foreign_keys, 2 recursive_triggers, 4 closed
  *     16 B   state                 digest of the previous entry
  *     varint header bytes          length of the fields below; unknown later fields are skipped
- *       replies                    of requests with a key (kept-replies.ts); in format 2 only
- *       varint group               that has closed the database, if settings bit 4 is set
- *       u8     compression         of the rows that it changes; absent if they were not recorded
- *       varint rows                bytes of changes/layout.ts, compressed as said
- *     body                         changed byte ranges (pages/ranges.ts), compressed as said
+ *       replies                    stored replies for retries (kept-replies.ts); format 2 only
+ *       varint group               the group that closed the database, if settings bit 4 is set
+ *       u8     compression         compression of the changed rows; absent if not recorded
+ *       varint rows                the changed rows (changes/layout.ts), possibly compressed
+ *     body                         changed byte ranges (pages/ranges.ts), possibly compressed
  *
  * The digest of an entry is the first half of the SHA-256 of its bytes, 32 hexadecimal digits. As
  * each entry holds the previous digest, equal digests mean equal sequences.
@@ -67,7 +67,7 @@ export interface EntryHeader {
   /** Whether the entry is the first (`begins`) or last (`ends`) of a transaction; usually both. */
   readonly begins: boolean;
   readonly ends: boolean;
-  /** Every node keeps the state after this entry for a while. */
+  /** Whether each node temporarily keeps the state after this entry, to compare it with others. */
   readonly holds: boolean;
   readonly clockMs: number;
   /** PRAGMAs that belong to the database, from `packSettings`. */
@@ -93,7 +93,7 @@ export interface DecodedEntry extends EntryHeader {
 
 /** Compresses a body if it is large enough and compression makes it smaller. */
 export function packBody(body: Uint8Array): PackedBody {
-  assert(body.length <= BODY_BYTES_MAX, () => `An entry cannot have ${body.length} bytes`);
+  assert(body.length <= BODY_BYTES_MAX, () => `Log entry too large: ${body.length} bytes`);
   if (body.length > COMPRESS_FROM_BYTES) {
     const bytes = zstdCompressSync(body, ZSTD);
     if (bytes.length < body.length) return { compression: COMPRESSION.zstd, bytes };

@@ -93,7 +93,7 @@ test('a disk failure during a write stops the node and discards the write', () =
   node.machine.seal();
   assert.match(
     node.fatal.join('; '),
-    /^QuorliteError: Cannot create the temporary file.*; .*the draft is incomplete$/,
+    /^QuorliteError: Cannot create the temporary file.*; .*after a failed page write$/,
   );
 });
 

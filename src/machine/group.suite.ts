@@ -55,7 +55,7 @@ class HeldWork implements LongWork {
   }
 
   backup(): never {
-    throw new Error('A backup needs a thread');
+    throw new Error('Backups require a real worker thread');
   }
 
   /** Runs all pending jobs. */
@@ -101,7 +101,7 @@ export interface TestNodeOptions {
   readonly makeLongWork: (versions: PageVersions, main: MainFile) => LongWork;
 }
 
-/** A machine on a disk of its own. */
+/** A state machine with its own in-memory disk. */
 export class TestNode {
   readonly disk: MemoryDisk;
   readonly machine: DatabaseMachine;
@@ -135,7 +135,7 @@ export class TestNode {
   }
 
   get work(): HeldWork {
-    return must(this.#work, () => 'The machine has threads');
+    return must(this.#work, () => 'Cannot run jobs manually: this node uses real workers');
   }
 
   /** The results of a read, or how it failed. */
@@ -150,7 +150,7 @@ export class TestNode {
       },
     );
     this.work.run();
-    return must(answers[0], () => 'There is no answer');
+    return must(answers[0], () => 'The query did not complete');
   }
 
   /** Returns the first value of a query, or the whole result if it has no rows. */
@@ -171,21 +171,21 @@ export class TestNode {
     const outcomes: SnapshotOutcome[] = [];
     this.machine.snapshot(path, (outcome) => void outcomes.push(outcome));
     clock.drain();
-    return must(outcomes[0], () => 'There is no outcome');
+    return must(outcomes[0], () => 'snapshot() did not complete');
   }
 
   restore(path: string): Index {
     const indexes: Index[] = [];
     this.machine.restore(path, (index) => void indexes.push(index));
     clock.drain();
-    return must(indexes[0], () => 'Nothing was restored');
+    return must(indexes[0], () => 'restore() did not complete');
   }
 
   persist(): Index {
     const indexes: Index[] = [];
     this.machine.persist((index) => void indexes.push(index));
     clock.drain();
-    return must(indexes[0], () => 'There is no index');
+    return must(indexes[0], () => 'persist() did not complete');
   }
 
   async close(): Promise<void> {
@@ -263,7 +263,7 @@ export class TestGroup {
     return results === null ? null : parse(results);
   }
 
-  /** Lets the thread do its work. */
+  /** Runs the leader's pending worker job, and returns its outcome. */
   finish(): Finished {
     const finished: Finished[] = [];
     this.leader.machine.finish((outcome) => void finished.push(outcome));
@@ -321,7 +321,7 @@ export class TestGroup {
     this.commit();
     const copies = this.nodes.map((node) => Buffer.from(node.copy()));
     for (const [at, copy] of copies.entries()) {
-      assert(copy.equals(copies[0] ?? copy), `node ${at} has another state`);
+      assert(copy.equals(copies[0] ?? copy), `the state of node ${at} differs from node 0`);
     }
     for (const { fatal, machine } of this.nodes) {
       assert.deepEqual([fatal, machine.digest], [[], this.leader.machine.digest]);

@@ -42,7 +42,10 @@ export class HeldStates {
   hash(index: Index, done: Done<string>): void {
     const state = this.#states.get(index);
     if (state === undefined) {
-      const error = new QuorliteError('not-ready', `No state is held at index ${index}`);
+      const error = new QuorliteError(
+        'not-ready',
+        `This node has not kept the database state at log index ${index} for comparison`,
+      );
       done({ error, result: null });
       return;
     }

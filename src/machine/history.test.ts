@@ -74,7 +74,7 @@ class Model {
     try {
       this.#database.exec(sql);
     } catch {
-      // The final comparison of the tables verifies that it failed on the nodes too.
+      // The final comparison of the tables verifies that the request failed on the nodes too.
       if (this.#database.isTransaction) this.#database.exec('ROLLBACK');
     }
   }
@@ -85,7 +85,7 @@ class Follower {
   readonly #connection = openEmpty();
   #index: Index = 0;
 
-  /** False when this node does not have the changes that come next. */
+  /** Replays the next changes from a node. Returns false if the node does not have them. */
   follow({ machine }: TestNode): boolean {
     for (;;) {
       const part = machine.changes.read(this.#index);
@@ -120,7 +120,7 @@ function live(seed: number, steps: number): void {
     const isLong = group.execute(said, { transaction }) === null;
     if (isLong) group.append(group.finish().entries);
     model.add({ index: group.log.length, said, transaction });
-    // Commit it now, or a leader change could keep only its first statements.
+    // Commit the request now, or a leader change could keep only its first statements.
     if (isLong && !transaction) group.committed = group.log.length;
   };
   write(CREATE, false);
@@ -166,9 +166,9 @@ function live(seed: number, steps: number): void {
   group.compare();
   assert(
     group.nodes.some((node) => follower.follow(node)),
-    'no node has all changes',
+    'no node has the changes that the subscriber still needs',
   );
-  assert(followed > steps / 4, `${followed} of ${steps}`);
+  assert(followed > steps / 4, `only ${followed} change stream reads succeeded in ${steps} steps`);
   for (const sql of ['SELECT * FROM t', 'SELECT * FROM u', 'SELECT * FROM f']) {
     const want = model.rows(sql, group.committed);
     const [result] = group.leader.read([sql]) as { readonly values?: unknown[][] }[];

@@ -37,7 +37,7 @@ export interface Import {
 /**
  * Converts a SQLite file to the initial snapshot of a Raft group.
  *
- * @throws {QuorliteError} to `done`: `invalid-request` if the file is invalid or truncated
+ * @throws {QuorliteError} `invalid-request` (passed to `done`) if the file is invalid or truncated
  */
 export function importFile(options: Import, done: (error: Error | null) => void): void {
   const { disk, clock, from, to: path, index, cancellation } = options;
@@ -81,21 +81,23 @@ class PlainPages implements BaseFile {
     const pageBytes = header.readUInt16BE(PAGE_SIZE_AT);
     if (pageBytes !== PAGE_BYTES || header[RESERVED_AT] !== 0) {
       throw refused(
-        `its pages have ${pageBytes === 1 ? 65_536 : pageBytes} bytes, and must have ` +
+        `its page size is ${pageBytes === 1 ? 65_536 : pageBytes} bytes, but must be ` +
           `${PAGE_BYTES}: change it with "sqlite3 FILE 'PRAGMA journal_mode=DELETE; PRAGMA ` +
           `page_size=${PAGE_BYTES}; VACUUM'"`,
       );
     }
     // The encoding is 1 for UTF-8, and 0 in an empty database.
     if (header.readUInt32BE(ENCODING_AT) > 1) {
-      throw refused('its text is UTF-16, and must be UTF-8: load what "sqlite3 FILE .dump" writes');
+      throw refused(
+        'its text is UTF-16, but must be UTF-8: load the output of "sqlite3 FILE .dump" instead',
+      );
     }
     // Very old SQLite versions did not store the page count in the header.
     const isValid = header.readUInt32BE(COUNTER_AT) === header.readUInt32BE(VALID_FOR_AT);
     const pageCount = isValid ? header.readUInt32BE(PAGE_COUNT_AT) : size / PAGE_BYTES;
     if (pageCount === 0 || !Number.isInteger(pageCount) || size < pageCount * PAGE_BYTES) {
       throw refused(
-        `it is truncated: it has ${size} bytes of ${Math.ceil(pageCount) * PAGE_BYTES}`,
+        `it is truncated: it has ${size} bytes instead of ${Math.ceil(pageCount) * PAGE_BYTES}`,
       );
     }
     this.pageCount = pageCount;

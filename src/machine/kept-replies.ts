@@ -3,8 +3,8 @@
  * executed twice. They are part of the replicated state: entries carry them, and every node evicts
  * the same replies at the same entry.
  *
- * An unknown client is either new or was evicted. `#forgotten` is the index of the last request of
- * any evicted client, so a client that chose its name after that entry must be new.
+ * An unknown client is either new or was evicted. `#forgotten` is the log index of the last request
+ * of any evicted client, so a client that generated its id after that index must be new.
  */
 
 import type { ByteReader } from '../base/bytes.ts';
@@ -19,7 +19,7 @@ const CLIENTS_MAX = 32_768;
 /** Maximum total size of replies and keys; every checkpoint writes all of them. */
 const BYTES_MAX = 8_388_608;
 
-/** For a longer reply, only the fact that the request was executed is kept. */
+/** Maximum size of a stored reply. For a larger one, only the fact of execution is stored. */
 const REPLY_BYTES_MAX = 16_384;
 
 /** Estimated overhead per client and per reply. */
@@ -45,7 +45,7 @@ export class KeptReplies {
   #forgotten: Index;
   #bytes = 0;
 
-  /** Clients that chose their name before the entry `forgotten` may have been evicted. */
+  /** Clients that generated their id before the log index `forgotten` may have been evicted. */
   constructor(forgotten: Index = 0) {
     this.#forgotten = forgotten;
   }
@@ -157,7 +157,8 @@ export function repeated(
   if (key.digest !== again.digest)
     return new QuorliteError(
       'invalid-request',
-      'Cannot execute the request: its key was used for another request. Choose a new key',
+      'Cannot execute the request: its idempotency key was used ' +
+        'for another request. Choose a new key',
     );
   if (results !== null) return results;
   return wasExecuted();
@@ -172,15 +173,16 @@ function foundLater({ since, number }: RequestKey, { replies }: Client): Quorlit
   const later = [...replies.values()].find(({ key }) => key.number > number);
   if (later === undefined) return null;
   if (later.results?.length !== 0) return wasExecuted();
-  const text = 'The transaction of the request was already rolled back. Choose a new key';
+  const text =
+    'An earlier attempt of this request was rolled back. Retry with a new idempotency key';
   return new QuorliteError('transaction-ended', text);
 }
 
 function wasExecuted(): QuorliteError {
   return new QuorliteError(
     'already-done',
-    'The request was executed before, and its reply was not kept: it was too long, or part of a ' +
-      'transaction',
+    'The request was executed before, but its reply was not kept, because the reply was too ' +
+      'long or the request was part of a transaction',
   );
 }
 

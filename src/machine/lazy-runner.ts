@@ -24,7 +24,7 @@ export interface LazyRunnerOptions {
   readonly connections: Connections;
   /** Returns the PRAGMAs to execute on each new connection. */
   readonly pragmas: () => string;
-  /** Monotonic milliseconds. */
+  /** Returns the time of a monotonic clock, in milliseconds. */
   readonly now: () => number;
   /** Returns the recorder for changed rows, or null if recording is off. */
   readonly recorder: () => ChangeRecorder | null;
@@ -86,7 +86,7 @@ export class LazyRunner {
     }
   }
 
-  /** Also false after the shared SQLite instance crashed while serving another database. */
+  /** Whether the connection is open. A crash of the shared SQLite instance also closes it. */
   get isOpen(): boolean {
     return this.#runner !== null && this.#connection?.isLost === false;
   }

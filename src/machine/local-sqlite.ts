@@ -19,16 +19,19 @@ import type { SharedSqlite } from './shared-sqlite.ts';
 import { sizeLimit } from './size-limit.ts';
 import type { TimeLimitedBase } from './time-limited-base.ts';
 
-/** How long one request may block the event loop; the replica's `TURN_MS` is 5. */
+/** How long one request may block the event loop. For comparison, the replica yields after 5 ms. */
 const REQUEST_MS = 10;
 
 /**
- * Bytes of the largest value. Nothing can interrupt a function of SQLite, and `instr` or `replace`
- * of two values of 16 KB take 50 ms, of 1 MB minutes.
+ * Maximum value size on the main thread. SQLite's functions cannot be interrupted, and `instr` or
+ * `replace` takes 50 ms on two values of 16 KB, and minutes on values of 1 MB.
  */
 const VALUE_BYTES_MAX = 16_384;
 
-/** Step budget of a read. A point read takes 100 steps; 500 take 10 µs; a worker costs 50 µs. */
+/**
+ * SQLite bytecode steps that a read may take before it moves to a worker thread. A lookup by key
+ * takes 100 steps, and 500 steps take 10 µs. Moving to a worker costs 50 µs.
+ */
 const READ_STEPS = 2_000;
 const READ_RESULT_BYTES_MAX = 65_536;
 
@@ -47,7 +50,7 @@ export interface LocalSqliteOptions {
   readonly base: TimeLimitedBase;
   /** Milliseconds since 1970, for SQL's `now`. */
   readonly calendar: () => number;
-  /** Monotonic milliseconds. */
+  /** Returns the time of a monotonic clock, in milliseconds. */
   readonly now: () => number;
   readonly limits: () => DatabaseLimits;
   readonly sqlite: SharedSqlite;
@@ -122,7 +125,10 @@ export class LocalSqlite {
     return rows === undefined ? NO_BODY : packBody(rows);
   }
 
-  /** Reads the state `at`, or the newest committed state. Returns null as `write` does. */
+  /**
+   * Reads the state `at`, or else the newest committed state. Returns null if the read was not
+   * started and must run on a worker thread.
+   */
   read(work: Work, settings: number, at: State | null): Done | Unfinished | null {
     if (at !== null) this.#reader.begin(at);
     try {
@@ -181,7 +187,8 @@ export class LocalSqlite {
   }
 
   /**
-   * Sends `text` to workers from now on. If a schema change makes that needless, it is harmless.
+   * Routes the SQL `text` directly to worker threads from now on. This stays correct even if, after
+   * a schema change, the SQL no longer calls a user-defined function.
    */
   #remember(text: string): void {
     if (text.length > TEXT_LENGTH_MAX) return;

@@ -22,7 +22,7 @@ export interface LongCommand {
   readonly from: Unfinished | null;
   readonly deadline: number;
   readonly key: RequestKey | null;
-  /** See `CommandTerms`. */
+  /** The client waiting for the result; see `CommandTerms.reader`. */
   readonly reader: Reader | undefined;
 }
 

@@ -6,7 +6,7 @@ import { ChangesReader } from '../changes/reader.ts';
 import { unpackBody } from './entry.ts';
 import { clock, LONG, madeGroup, type TestGroup } from './group.suite.ts';
 
-/** A group with a table that takes some MB. */
+/** Creates a group with a table of several megabytes. */
 function largeGroup(): TestGroup {
   const group = madeGroup(1);
   group.write([
@@ -33,7 +33,7 @@ test('SQLite checks the time limit of a long statement even while it sorts', (t)
   }
   questions = 0;
   group.write(['CREATE INDEX i ON t (b)']);
-  assert(questions > 100, `${questions} while it makes an index`);
+  assert(questions > 100, `only ${questions} time limit checks during CREATE INDEX`);
 });
 
 test('large sorts use temporary files', () => {

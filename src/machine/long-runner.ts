@@ -31,8 +31,8 @@ const HEAP_BYTES_MAX = 268_435_456;
 const CHANGED_BYTES_MAX = 33_554_432;
 
 /**
- * Bytes that one request may put into the log, after compression. Every node has them in memory
- * until they are in its database.
+ * Maximum compressed bytes that one request may add to the log. Every node holds them in memory
+ * until it has applied them.
  */
 const LOG_BYTES_MAX = 268_435_456;
 
@@ -66,7 +66,7 @@ export interface LongRunnerOptions {
   readonly clock: Pick<Clock, 'now' | 'calendar'>;
 }
 
-/** Runs work without a budget, within the limits of each statement. */
+/** Runs requests on a worker thread, where the main thread's tight limits do not apply. */
 export class LongRunner {
   readonly #options: LongRunnerOptions;
   readonly #reader: PageReader;
@@ -174,7 +174,11 @@ export class LongRunner {
    */
   write(job: LongWrite, timeoutMs: number, onExecuted = (): void => {}): Written {
     const writer = job.continues ? this.#open : this.#begin(job);
-    if (writer === null) throw new QuorliteError('transaction-ended', 'The transaction is lost');
+    if (writer === null)
+      throw new QuorliteError(
+        'transaction-ended',
+        'The transaction is no longer open on the worker thread',
+      );
     this.#open = null;
     try {
       const outcome = this.#run(this.#writing, job, timeoutMs);
@@ -228,7 +232,7 @@ export class LongRunner {
   #takeRows(): readonly PackedBody[] {
     if (this.#recorder.isFull) {
       const text = 'the request changes too many rows at once for the change stream';
-      throw new QuorliteError('too-large', `${text}; do it in parts`);
+      throw new QuorliteError('too-large', `${text}; split it into smaller requests`);
     }
     return this.#recorder.take().map(packBody);
   }
@@ -283,8 +287,8 @@ function pack(writer: DetachedWriter, entryBytes: number, onMore: () => void): P
     if (packed.bytes !== body) body.buffer.transfer(0);
     bytes += packed.bytes.length;
     if (bytes > LOG_BYTES_MAX) {
-      const limit = `more than ${LOG_BYTES_MAX} bytes for the log`;
-      const text = `the request changes too much at once: ${limit}; do it in parts`;
+      const limit = `more than ${LOG_BYTES_MAX} bytes of log entries`;
+      const text = `the request changes too much at once: ${limit}; split it up`;
       throw new QuorliteError('too-large', text);
     }
     bodies.push(packed);

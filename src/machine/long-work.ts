@@ -58,7 +58,7 @@ export interface Written {
   readonly rows: readonly PackedBody[] | null;
   /** Where to resume the request after applying these changes, or null if it is finished. */
   readonly rest: Unfinished | null;
-  /** While a transaction is open, its changes stay with the thread. */
+  /** Whether a transaction is still open. If so, the worker thread keeps its changes. */
   readonly transaction: TransactionState;
 }
 

@@ -38,7 +38,7 @@ test('an empty entry discards the incomplete transaction of an earlier leader', 
   const before = group.log.length;
   group.append(group.finish().entries);
   group.elect(group.node(1), before + 2);
-  // A read that needs an entry of its own.
+  // Append an empty entry, as the leader does for a read that goes through the log.
   group.append([group.leader.machine.seal()]);
   group.commit();
   assert.equal(group.leader.value(COUNT), 0);
@@ -101,7 +101,7 @@ test('PRAGMA foreign_keys applies on all nodes once it is committed', () => {
   assert.deepEqual(ask(), [0, 0]);
   group.elect(group.node(1), group.committed);
   assert.deepEqual(ask(), [0, 0]);
-  // The same holds for a request that runs on a worker thread.
+  // A PRAGMA in a request that runs on a worker thread is replicated too.
   group.write(['PRAGMA foreign_keys = ON', LONG, 'CREATE TABLE u (t REFERENCES t)']);
   group.commit();
   assert.deepEqual(ask(), [1, 1]);
@@ -288,7 +288,7 @@ test('a database cannot grow beyond its limit, but can shrink when it is full', 
   const limited = { ...group.leader.limits, maxBytes: 65_536 };
   group.leader.limits = limited;
   const fill = 'INSERT INTO t (b) SELECT randomblob(5000) FROM t';
-  const full = /^database or disk is full: it has reached its size limit; delete something/;
+  const full = /^database or disk is full: the database has reached its size limit; delete data/;
   group.write(["INSERT INTO t (b) VALUES ('x')"]);
   const results = Array.from({ length: 6 }, () => group.write([fill])[0]);
   assert.match((results.at(-1) as { readonly error: string }).error, full);

@@ -98,7 +98,7 @@ export class DatabaseMachine implements Machine {
   #sequence: Sequence;
   #replies: Replies;
   #applied: Index;
-  /** Bodies of entries of a long command, which are not in the newest state yet. */
+  /** Entry bodies from a worker thread that are not yet applied to the newest state. */
   #bodies: PackedBody[] = [];
   #holdsNext = false;
   /** Blocks checkpoints while the state is incomplete or being replaced, or the disk has failed. */
@@ -189,7 +189,7 @@ export class DatabaseMachine implements Machine {
     if (this.closedBy !== 0) return moved();
     const request: ExecutedWork = { ...work, mode: 'write', mayStayOpen };
     if (!this.#long.isOpen) this.#abandon();
-    // A worker's changes are committed atomically, so a retry cannot repeat a part of them.
+    // Run it on a worker, which commits atomically, so that a retry cannot repeat a part of it.
     const isWhole = key !== null && mayCommitParts(work);
     const continues = this.#long.isOpen;
     if (continues || isWhole || leavesOpen({ work: request, continues })) {
@@ -320,7 +320,7 @@ export class DatabaseMachine implements Machine {
       return { ok: false, reason: 'the node is stopping' };
     });
     if (this.#isBroken) {
-      tell({ ok: false, reason: 'the state of this node is damaged, or being replaced' });
+      tell({ ok: false, reason: 'the database on this node is damaged or being replaced' });
       return;
     }
     const source = { versions: this.#versions, facts: this.#facts };
@@ -348,7 +348,7 @@ export class DatabaseMachine implements Machine {
         const { isHeld } = state;
         state.release();
         if (isHeld) settle.resolve(last);
-        else settle.reject(new QuorliteError('timeout', 'The state to back up was evicted'));
+        else settle.reject(new QuorliteError('timeout', 'The snapshot to back up was discarded'));
       },
       reject: (error) => {
         state.release();

@@ -23,7 +23,7 @@ export interface OpenDatabaseOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Threads for long reads; there is one more for long writes. They start when needed. */
+  /** Number of worker threads for long reads. Long writes get one more. All start on demand. */
   readonly readWorkers: number;
   readonly writeTimeoutMs: number;
   readonly limits: () => DatabaseLimits;

@@ -15,7 +15,7 @@ const FIELDS = {
   rows: null,
 };
 
-/** The next entry of a leader, in the log at `index`. */
+/** Creates the leader's next entry, with the log index `index`. */
 function append(leader: Sequence, index: number, fields: Partial<typeof FIELDS> = {}): Entry {
   const data = leader.make(packBody(Uint8Array.of(index)), { ...FIELDS, ...fields });
   leader.added(index);
@@ -39,7 +39,7 @@ test('take() rejects an entry with a different base state or a newer format', ()
   const leader = new Sequence(FIRST_STATE);
   const [first, second] = [append(leader, 1), append(leader, 2)];
   const follower = new Sequence(FIRST_STATE);
-  assert.throws(() => follower.take(second), /diverged|expects state [0-9a-f]{32}, this node/);
+  assert.throws(() => follower.take(second), /diverged|expects the state digest [0-9a-f]{32}, but/);
   const data = Uint8Array.from(first.data);
   data[0] = 9;
   assert.throws(() => follower.take({ ...first, data }), /newer quorlite/);

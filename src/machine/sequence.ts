@@ -27,7 +27,7 @@ export interface State {
 /** The header fields that the caller supplies for a new entry. */
 export type Fields = Omit<EntryHeader, 'base'>;
 
-/** An entry that this node made; its index is known when it is in the log. */
+/** An entry that this node created as leader. It gets its index when it is added to the log. */
 interface Own extends State, Pick<Fields, 'holds' | 'replies' | 'rows'> {
   index: Index;
   readonly isChange: boolean;
@@ -114,10 +114,10 @@ export class Sequence {
     return data;
   }
 
-  /** Records the log index of the oldest entry from `make` that has none yet. */
+  /** Assigns `index` to the oldest entry created by `make` that has no log index yet. */
   added(index: Index): void {
     const own = this.#own[this.#addedCount++];
-    assert(own !== undefined, () => `Entry ${index} was added before it was made`);
+    assert(own !== undefined, () => `Entry ${index} was added without a prior call of make()`);
     own.index = index;
   }
 
@@ -137,7 +137,7 @@ export class Sequence {
   take({ index, data }: Entry): Step {
     const own = this.#own.shift();
     if (own !== undefined) {
-      assert(own.index === index, () => `Entry ${index} was committed before ${own.index}`);
+      assert(own.index === index, () => `Entry ${index} was committed before entry ${own.index}`);
       this.#addedCount--;
       this.#advance(own);
       return { ...own, body: null, drops: false };
@@ -161,9 +161,9 @@ export class Sequence {
     const { digest, index: own } = this.#last;
     return new QuorliteError(
       'diverged',
-      `Cannot apply entry ${index}: it expects state ${base}, this node has ` +
-        `${digest} at ${own}. This must not happen: please report it. Compare the ` +
-        'other nodes with `quorlite verify`, then start this one with an empty data directory',
+      `Cannot apply entry ${index}: it expects the state digest ${base}, but this node has ` +
+        `${digest} at index ${own}. This is a bug: please report it. Compare the ` +
+        'other nodes with `quorlite verify`, then start this node with an empty data directory',
     );
   }
 }
@@ -173,7 +173,7 @@ function understand(index: Index, data: Uint8Array): DecodedEntry {
   if (entry === 'newer') {
     throw new QuorliteError(
       'wrong-version',
-      `Cannot apply entry ${index}: it was written by a newer quorlite (this one understands ` +
+      `Cannot apply entry ${index}: it was written by a newer quorlite (this node supports ` +
         `format ${ENTRY_FORMAT}). Update this node`,
     );
   }

@@ -4,7 +4,7 @@ import type { Settings } from '../execute/work.ts';
 const FOREIGN_KEYS = 1;
 const RECURSIVE_TRIGGERS = 2;
 
-/** The packed settings divided by this are the group that closed the database, or 0. */
+/** Divide the packed settings by this to get the group that closed the database (0 if open). */
 const CLOSED_BY = 4;
 
 /** Packs the settings into a number, with `closedBy` set to 0. */
@@ -12,7 +12,7 @@ export function packSettings({ foreignKeys, recursiveTriggers }: Settings): numb
   return (foreignKeys ? FOREIGN_KEYS : 0) | (recursiveTriggers ? RECURSIVE_TRIGGERS : 0);
 }
 
-/** The settings of a number made by `packSettings`. */
+/** Unpacks a number created by `packSettings`. */
 export function unpackSettings(packed: number): Settings {
   return {
     foreignKeys: (packed & FOREIGN_KEYS) !== 0,

@@ -12,7 +12,7 @@ import type { ConnectionOwner, Connections } from './lazy-runner.ts';
 /** SQLite's heap limit on the main thread. Requests that need more continue on a worker. */
 const HEAP_BYTES_MAX = 67_108_864;
 
-/** Connections that stay open; each keeps up to 2 MB of pages. */
+/** Maximum number of open connections. Each caches up to 2 MB of pages. */
 const CONNECTIONS_MAX = 24;
 
 /** Creates the virtual file of a connection. */

@@ -1,6 +1,6 @@
 import { PAGE_BYTES } from '../pages/base-file.ts';
 
-/** SQLite's own limit. */
+/** The maximum number of pages that SQLite supports in a database. */
 const PAGES_MAX = 4_294_967_294;
 
 /** Returns the PRAGMA that limits the database size to `maxBytes`; 0 means no limit. */

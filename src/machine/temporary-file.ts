@@ -28,7 +28,9 @@ export class TemporaryFile implements VirtualFile {
     return this.copy(offset, length, this.#heap.bytes, to);
   }
 
-  /** Copies to `into`, from `at` on; returns how many of `length` bytes there were. */
+  /**
+   * Copies up to `length` bytes to position `at` of the buffer `into`. Returns the number copied.
+   */
   copy(offset: number, length: number, into: Uint8Array, at: number): number {
     const available = Math.max(0, Math.min(length, this.#size - offset));
     const near = nearOf(offset, available);

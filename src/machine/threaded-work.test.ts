@@ -72,7 +72,7 @@ test('a thread that cannot be interrupted is ended a second after its limit', as
   const node = await startedNode(t);
   const stuck = read(node, "SELECT instr(zeroblob(9000000), zeroblob(4000000) || x'01')", 50);
   clock.advance(1050);
-  assert.match(await stuck, /its thread was ended$/);
+  assert.match(await stuck, /its worker thread was terminated$/);
   assert.match(await read(node, `${ENDLESS} SELECT x FROM n LIMIT 9999`), /\[9999\]\]\}$/);
 });
 

@@ -8,7 +8,10 @@ import type { LongBackup, LongRead, LongWork, LongWrite, Written } from './long-
 import type { ThreadSlots } from './thread-slots.ts';
 import { Threads } from './threads.ts';
 
-/** Page versions allow 64 reading threads, including the main thread and threads being stopped. */
+/**
+ * Maximum read workers. `PageVersions` allows 64 reading threads, and that must also cover the main
+ * thread and threads that are being stopped.
+ */
 const READ_WORKERS_MAX = 40;
 
 /** Maximum concurrent streamed results and backups. Each occupies a thread until fully read. */
@@ -17,7 +20,7 @@ const STREAMS_MAX = 8;
 /** How long a stream waits for a thread; the running streams may take hours. */
 const STREAM_WAIT_MS = 30_000;
 
-/** Time limit of a backup: one day. By then its state or its client is probably gone. */
+/** Time limit of a backup: one day. By then the client or the snapshot is probably gone. */
 const BACKUP_MS = 86_400_000;
 
 /** Maximum number of jobs waiting for a thread. */

@@ -166,7 +166,7 @@ test('long jobs leave one thread free for short jobs', async (t) => {
   );
 });
 
-for (const [way, want] of Object.entries({ throw: 'thrown', exit: 'without an answer' })) {
+for (const [way, want] of Object.entries({ throw: 'thrown', exit: 'without a result' })) {
   test(`a thread that dies (${way}) is replaced, and its job fails`, async (t) => {
     const fixture = new Fixture(t);
     const [dead, next] = [fixture.run(way), fixture.run('a')];

@@ -54,7 +54,7 @@ export interface ThreadsOptions<Result, WorkerData> {
   readonly letsEnd: boolean;
   /** If true, all jobs count as long from the start and are never restarted. */
   readonly areLong: boolean;
-  /** A new thread answers `started`; its first job is timed from then on. */
+  /** If true, a new thread sends the message `started`, and its first job is timed from then. */
   readonly tellsStart: boolean;
 }
 
@@ -174,7 +174,7 @@ export class Threads<Message, Result, WorkerData> {
     settle.reject(error);
   }
 
-  /** Whether there may be one more long job. */
+  /** Whether the pool has capacity for another long job. */
   get #takesLong(): boolean {
     const long = [...this.#threads].filter(({ job }) => job?.isLong === true);
     return long.length < Math.max(1, this.#options.countMax - 1);
@@ -250,7 +250,7 @@ export class Threads<Message, Result, WorkerData> {
   #bound(thread: Thread<Message, Result, WorkerData>, timeoutMs: number): void {
     thread.timer?.cancel();
     thread.timer = this.#options.clock.after(timeoutMs + GRACE_MS, () => {
-      const text = 'The statement did not stop in time, and its thread was ended';
+      const text = 'The statement did not stop in time, and its worker thread was terminated';
       void this.#end(thread, new QuorliteError('timeout', text));
     });
   }
@@ -270,11 +270,11 @@ export class Threads<Message, Result, WorkerData> {
       this.#onAnswer(thread, answered);
     });
     worker.on('error', (cause) => {
-      const text = `A thread failed: ${messageOf(cause)}`;
+      const text = `A worker thread failed: ${messageOf(cause)}`;
       void this.#end(thread, new QuorliteError('disk', text, { cause }));
     });
     worker.on('exit', () => {
-      void this.#end(thread, new QuorliteError('disk', 'A thread ended without an answer'));
+      void this.#end(thread, new QuorliteError('disk', 'A worker thread exited without a result'));
     });
     this.#threads.add(thread);
     return thread;
@@ -321,5 +321,5 @@ export class Threads<Message, Result, WorkerData> {
 }
 
 function stopping(): QuorliteError {
-  return new QuorliteError('stopping', 'Cannot finish: the node is stopping');
+  return new QuorliteError('stopping', 'Cannot finish the request: the node is stopping');
 }

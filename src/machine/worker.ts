@@ -66,6 +66,6 @@ function transferable(result: Uint8Array | Written): ArrayBuffer[] {
     .map(({ buffer }) => buffer as ArrayBuffer);
 }
 
-// Each thread keeps its own compiled code, which is lost when the process is killed.
+// Save this thread's compile cache now, because it would be lost if the process were killed.
 flushCompileCache();
 port.postMessage('started' satisfies Answered<Written>);

@@ -2,14 +2,14 @@
 export const PAGE_BYTES = 4096;
 
 /**
- * `main.db` as readers and the writer see it; every thread has its own. A checkpoint may overwrite
- * a page while another thread reads it: the reader then looks for a version in memory again.
+ * Read access to `main.db`; each thread has its own instance. A checkpoint may overwrite a page
+ * while another thread reads it. That reader then looks for the old version in memory again.
  */
 export interface BaseFile {
   /** Number of pages in the file, including those written by other threads before the call. */
   readonly pageCount: number;
   /**
-   * Copies page `page`, from 1 to `pageCount`, to `into` from `at` on.
+   * Copies the page with number `page` (1 to `pageCount`) to position `at` of the buffer `into`.
    *
    * @throws {DamagedPage} when the content is not what was written; `into` is then unspecified
    */

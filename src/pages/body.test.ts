@@ -23,7 +23,8 @@ function writeSample(): Uint8Array {
 }
 
 test('BodyWriter matches the golden bytes', () => {
-  // Page 3: 2 × 3; 8 bytes after 300. Page 70: 2 × 67 + 1; no ranges.
+  // Page 3 has the header 2 × 3, and 8 changed bytes at offset 300. Page 70 is new and 67 pages
+  // further, so it has the header 2 × 67 + 1; it has no changed bytes.
   const golden = ['06', '08', 'ac02', Buffer.from('quorlite').toString('hex'), '00', '8701', '00'];
   assert.equal(Buffer.from(writeSample()).toString('hex'), golden.join(''));
 });
@@ -46,7 +47,7 @@ test('isBody() rejects truncated bodies and nonexistent pages', () => {
   const body = writeSample();
   assert.equal(isBody(body, 3), true);
   assert.equal(isBody(body, 2), false);
-  // After 13 bytes page 3 is complete.
+  // The only valid prefix has 13 bytes, where the changes of page 3 end.
   for (let length = 1; length < body.length; length++) {
     assert.equal(isBody(body.subarray(0, length), 3), length === 13, `${length} bytes`);
   }
@@ -56,7 +57,7 @@ test('isBody() rejects the heads that are reserved for other files', () => {
   assert.equal(isBody(Uint8Array.of(0, 0), 9), false);
   assert.equal(isBody(Uint8Array.of(1, 0), 9), false);
   assert.equal(isBody(Uint8Array.of(2, 0), 9), true);
-  // Page 2^24 is the last one.
+  // The highest valid page number is 2^24.
   assert.equal(isBody(Uint8Array.of(0x81, 0x80, 0x80, 0x10, 0), 9), true);
   assert.equal(isBody(Uint8Array.of(0x83, 0x80, 0x80, 0x10, 0), 9), false);
   assert.equal(isBody(Uint8Array.of(0x81, 0x80, 0x80, 0x80, 0x80, 0x80, 0, 0), 9), false);

@@ -83,7 +83,7 @@ export class BodyReader {
     return this.#at !== -1;
   }
 
-  /** Applies the ranges of this page, which were checked, to the page at `start` of `memory`. */
+  /** Applies the current page's validated byte ranges to the page at offset `start` of `memory`. */
   apply(memory: Buffer, start: number): void {
     this.#at = applyRanges(this.#body, this.#at, memory, start);
   }

@@ -20,7 +20,7 @@ const PAGES_PER_TURN = 64;
 /** While pages are moved, `main.db` is synced once per this many turns. */
 const TURNS_PER_SYNC = SYNC_EVERY_BYTES / PAGE_BYTES / PAGES_PER_TURN;
 
-/** Checksums copied in one turn: a megabyte. */
+/** Number of checksums copied per turn of the event loop: one megabyte. */
 const SUMS_PER_TURN = 2 ** 18;
 
 /** The state that a checkpoint writes. */
@@ -49,7 +49,7 @@ export function* writeChanges(
   const common = Math.min(sums.pageCount, pages.pageCount);
   const next = yield* copySums(sums, common, log.clock);
   const wal = new WalWriter(log, stamp);
-  // Page 1 gets a new stamp in any case.
+  // Always write page 1, because it holds the stamp that identifies the checkpoint.
   const numbers = [1, ...changed.filter((page) => page > 1 && page <= common)];
   for (const page of numbers) {
     pages.read(page, wal.page, 0);
@@ -95,9 +95,9 @@ export function* writePages(
 }
 
 /**
- * Moves the pages of a committed log into `main.db`, and their checksums.
+ * Copies the pages of a committed WAL into `main.db`, and updates their checksums.
  *
- * @throws {QuorliteError} `corrupt` when the log holds anything but pages of `next`
+ * @throws {QuorliteError} `corrupt` if a page in the WAL does not match its checksum in `next`
  */
 export function* moveLog(log: DiskFile, next: PageSums, live: LiveFile, clock: Clock): Task<void> {
   const wal = new WalReader(log);

@@ -1,4 +1,4 @@
-/** SQLite over one file of the page versions, for tests. */
+/** Test helpers that run SQLite on a virtual file backed by page versions. */
 import type { Connection } from '../engine/connection.ts';
 import type { Heap, VirtualFile } from '../engine/files.ts';
 import { loadModule } from '../engine/module.ts';
@@ -36,7 +36,7 @@ export function prepare(connection: Connection, sql: string): Statement {
   return statement;
 }
 
-/** The first row of a statement's result, as texts with a blank between. */
+/** Returns the first row of a statement's result, with the values joined by spaces. */
 export function rowOf(statement: Statement): string {
   statement.step();
   const columns = Array.from({ length: statement.columnCount }, (_, i) => {

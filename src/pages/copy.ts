@@ -13,14 +13,14 @@ import type { StatePlace } from './state-directory.ts';
 import { readState, type StateMark, writeState } from './state-record.ts';
 import { StoredPages } from './stored-pages.ts';
 
-/** A copy that was written. */
+/** Describes a snapshot file that was written. */
 export interface WrittenCopy {
   /** The Raft index of the copied state. */
   readonly index: number;
   readonly bytes: number;
 }
 
-/** Writes a copy to the new file `path`, durably. Removes the file on failure. */
+/** Durably writes a snapshot to the new file `path`. Removes the file on failure. */
 export function* writeCopy(place: StatePlace, pages: BaseFile, mark: StateMark): Task<WrittenCopy> {
   return yield* writeNew(place, mark.index, function* (writer) {
     const sums = new PageSums();
@@ -50,7 +50,7 @@ function* writeNew(
   }
 }
 
-/** A copy that is open for reading. */
+/** A snapshot file that is open for reading. */
 export interface OpenCopy {
   readonly mark: StateMark;
   /** Every read verifies the page's checksum. */
@@ -59,7 +59,7 @@ export interface OpenCopy {
 }
 
 /**
- * Opens the copy in `path`; the caller closes `file`.
+ * Opens the snapshot file at `path`. The caller must close the returned `file`.
  *
  * @throws {QuorliteError} `corrupt`, `wrong-version`
  */

@@ -60,13 +60,16 @@ export class DetachedWriter {
     this.#reader = reader;
   }
 
-  /** Call after `reader.begin`. An open connection must not have seen a discarded state. */
+  /**
+   * Starts a transaction; call it after `reader.begin`. A connection that has cached pages of a
+   * discarded state must be closed first.
+   */
   begin(): void {
     this.#draft.restart(this.#reader.pageCount);
     if (this.#file !== null) this.#file.isOther = true;
   }
 
-  /** The file, for one connection with `DETACHED_SETTINGS`. */
+  /** Opens the virtual database file for one connection, which must use `DETACHED_SETTINGS`. */
   open(heap: Heap): WriterFile {
     this.#file = new DetachedFile(heap, this.#draft, DETACHED_SETTINGS, () => true);
     return this.#file;

@@ -57,7 +57,7 @@ export class Draft {
     this.pageCount = pageCount;
   }
 
-  /** Copies `length` bytes from `offset` on, which lie in one page of the file. */
+  /** Copies `length` bytes at `offset` of the file. They must all be within one page. */
   read(offset: number, length: number, into: Uint8Array, at: number): void {
     const page = pageOf(offset);
     const slot = this.#changed.get(page);
@@ -115,8 +115,11 @@ export class Draft {
    * next call continues with the rest. Returns an empty body if no changes are left.
    */
   seal(bytesMax: number): Uint8Array<ArrayBuffer> {
-    assert(this.#failures === 0, () => 'A page write failed: the draft is incomplete');
-    assert(this.#sealed.length === 0, () => 'The last body has not become an entry');
+    assert(this.#failures === 0, () => 'Cannot build a log entry after a failed page write');
+    assert(
+      this.#sealed.length === 0,
+      () => 'The previous result of seal() was not added to the log',
+    );
     if (this.#unsealed.length === 0) {
       this.#fillHoles();
       for (const page of this.#changed.keys()) this.#unsealed.push(page);
@@ -137,7 +140,7 @@ export class Draft {
     return this.#body.take();
   }
 
-  /** Passes each page of the last body to `take`, which then owns its slot. */
+  /** Passes each page encoded by the last `seal` to the callback, which then owns its slot. */
   release(take: (page: number, slot: number) => void): void {
     for (const page of this.#sealed) {
       take(page, this.slotOf(page));
@@ -157,7 +160,7 @@ export class Draft {
   #slotFor(page: number): number {
     assert(
       this.#unsealed.length + this.#sealed.length === 0,
-      () => `Page ${page} was written while an entry was being sealed`,
+      () => `Page ${page} was written while a log entry was being built`,
     );
     const slots = this.#slots;
     const old = this.slotOf(page);

@@ -1,8 +1,8 @@
 /**
- * Page 1 is different on disk in ten bytes of SQLite's header
+ * On disk, page 1 differs from its in-memory form in ten bytes of SQLite's header
  * (https://www.sqlite.org/fileformat.html#the_database_header):
  *
- * - 18 and 19, the file formats, say 2 there: a plain SQLite then reads `main.db-wal` as well.
+ * - 18 and 19, the file format versions, are 2, so that standard SQLite also reads `main.db-wal`.
  * - 24 to 27, the change counter, and 92 to 95, the counter that the page count is valid for, hold
  *   our stamp: a new number whenever page 1 is written, and the same in both places. SQLite
  *   then trusts the page count in the header, whatever follows the last page in the file.
@@ -44,7 +44,7 @@ export function toPlain(page: Uint8Array, isWal: boolean): void {
   put(viewOf(page), { formats, counter: 1, validFor: 1 });
 }
 
-/** Reverses `toDisk`. Returns false if `page` does not carry the stamp of `first`. */
+/** Reverses `toDisk`. Returns false if the page's change counters do not match `first.stamp`. */
 export function fromDisk(page: Uint8Array, first: FirstPage): boolean {
   const view = viewOf(page);
   const isStamped =

@@ -20,7 +20,7 @@ export interface ReaderTask {
   readonly share: SharedPages;
   readonly number: number;
   readonly file: SharedTestFile;
-  /** The first word is 1 when it is time to stop. */
+  /** The test sets the first 32-bit word to 1 to stop the thread. */
   readonly stop: SharedArrayBuffer;
   /** Number of full checks in each transaction. */
   readonly looks: number;
@@ -100,21 +100,24 @@ class HammerReader {
   #look(): void {
     const before = this.#ask(SUMS);
     const { version } = this.#reader;
-    this.#expect(version >= this.#version, () => `came after ${this.#version}`);
+    this.#expect(version >= this.#version, () => `was read after newer version ${this.#version}`);
     this.#version = version;
-    this.#expect(before.startsWith(`${this.#task.total} 1000 `), () => `accounts ${before}`);
+    this.#expect(
+      before.startsWith(`${this.#task.total} 1000 `),
+      () => `wrong account totals: ${before}`,
+    );
     const [table, index] = this.#ask(NOTES).split(' ');
-    this.#expect(table === index, () => `${table} notes, ${index} in the index`);
+    this.#expect(table === index, () => `the table has ${table} notes, but its index ${index}`);
     const isHashed = version % HASH_EVERY === 0;
     const hash = isHashed ? hashPages(this.#reader) : 0;
     if (this.#transactions % 40 === 0) this.#checkIntegrity();
     const after = this.#ask(SUMS);
-    this.#expect(after === before, () => `accounts ${before} became ${after}`);
+    this.#expect(after === before, () => `account totals changed from ${before} to ${after}`);
     if (!isHashed) return;
-    this.#expect(hashPages(this.#reader) === hash, () => 'pages changed');
+    this.#expect(hashPages(this.#reader) === hash, () => 'pages changed during a transaction');
     this.#expect(
       (this.#hashes.get(version) ?? hash) === hash,
-      () => 'pages are not what they were',
+      () => 'pages differ from an earlier read of the same version',
     );
     this.#hashes.set(version, hash);
   }

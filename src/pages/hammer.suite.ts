@@ -27,7 +27,7 @@ export interface HammerOptions {
   readonly seed: number;
   readonly memoryBytes: number;
   readonly spillBytesMax: number;
-  /** Bodies that are longer are cut into parts. */
+  /** Maximum size of an entry body. Larger changes are split into several entries. */
   readonly bodyBytesMax: number;
   readonly cachePages: number;
   /** Whether the pins of readers may be revoked. */
@@ -114,13 +114,15 @@ class TestNode {
   }
 }
 
-/** Runs transactions, loses leadership, makes checkpoints, compares. */
+/** The stress test: runs transactions, leader changes and checkpoints, and compares the nodes. */
 export class Hammer {
   readonly #options: HammerOptions;
   readonly #random: Sfc32;
   readonly #module = loadModule();
   readonly #leader: TestNode;
-  /** The first one applies entries when they are committed, the second before. */
+  /**
+   * The first follower applies entries once they are committed; the second applies them earlier.
+   */
   readonly #followers: readonly [TestNode, TestNode];
   readonly #sqlite: Sqlite;
   #connection: Connection | null = null;
@@ -183,7 +185,8 @@ export class Hammer {
     const hashes = new Map<number, number>();
     for (const reader of readers) {
       for (const [version, hash] of reader.hashes) {
-        if ((hashes.get(version) ?? hash) !== hash) wrong.push(`two hashes of version ${version}`);
+        if ((hashes.get(version) ?? hash) !== hash)
+          wrong.push(`readers saw different pages at version ${version}`);
         hashes.set(version, hash);
       }
     }
@@ -292,7 +295,7 @@ export class Hammer {
     }
   }
 
-  /** Rare and large changes. */
+  /** Makes one of the less frequent, larger changes, chosen at random. */
   #change(random: (bound: number) => number): void {
     const [kind, from] = [random(60), random(9000)];
     if (kind < 10)
@@ -403,7 +406,8 @@ export class Hammer {
     this.#leader.versions.dropAfter(this.#version);
     this.#followers[1].versions.dropAfter(this.#version);
     const total = this.#ask('SELECT sum(balance) FROM account');
-    if (total !== String(ACCOUNTS * BALANCE)) this.#wrong.push(`${total} in all after a drop`);
+    if (total !== String(ACCOUNTS * BALANCE))
+      this.#wrong.push(`wrong total balance after a leader change: ${total}`);
   }
 
   #compare(): void {
@@ -412,7 +416,8 @@ export class Hammer {
     this.#counts.comparisons++;
     const { pageCount } = this.#leader.versions;
     for (const follower of this.#followers) {
-      if (follower.versions.pageCount !== pageCount) this.#wrong.push('other numbers of pages');
+      if (follower.versions.pageCount !== pageCount)
+        this.#wrong.push('leader and follower have different page counts');
       for (let page = 1; page <= pageCount; page++) {
         if (this.#leader.page(page).equals(follower.page(page))) continue;
         this.#wrong.push(`page ${page} differs at version ${this.#version}`);

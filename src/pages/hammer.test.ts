@@ -1,5 +1,5 @@
 /**
- * The main test of the page versions. It runs for some seconds; for longer, or with other numbers:
+ * The main stress test of page versions. It runs for a few seconds. To set the duration and seed:
  *
  *     HAMMER_SECONDS=3600 HAMMER_SEED=7 npm test -- src/pages/hammer.test.ts
  */

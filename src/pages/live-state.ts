@@ -18,7 +18,7 @@ const UNUSED_WEIGHT = 4;
 /** The file that each kind of checkpoint writes. It has a temporary name until it is complete. */
 const TARGETS = { log: 'main.db-wal', whole: 'main.db', none: null } as const;
 
-/** The next state. */
+/** The new database state that a checkpoint writes. */
 export interface Change {
   readonly mark: StateMark;
   readonly pages: BaseFile;
@@ -84,8 +84,8 @@ export class LiveState implements BaseFile {
   }
 
   /**
-   * Completes the committed checkpoint and returns its mark, or null if there is none. It can be
-   * retried after a disk-full error.
+   * Completes the committed checkpoint and returns its index and metadata, or null if no checkpoint
+   * is pending. It can be retried after a disk-full error.
    */
   *finish(): Task<StateMark | null> {
     const directory = this.#directory;

@@ -59,7 +59,7 @@ function check(disk: MemoryDisk, images: Images, change: Change): MainFile {
   const main = openState(disk);
   assert.equal(main.problem, null);
   const found = checkPages(main, new RecordedVersions(images));
-  assert([change.from, change.to].includes(found), `found ${found}`);
+  assert([change.from, change.to].includes(found), `recovered unexpected version ${found}`);
   return main;
 }
 
@@ -93,7 +93,7 @@ function dieIn(change: Change, end: number, { images, base, random }: Place): vo
 
   const killed = disk.fork();
   const looked = lookWithSqlite(killed, HAS_SHELL && end % 8 === 0 ? 'shell' : 'library');
-  assert([change.from, change.to].includes(looked), `SQLite found ${looked}`);
+  assert([change.from, change.to].includes(looked), `SQLite found unexpected version ${looked}`);
   const found = check(killed, images, change).mark?.index;
   // The recovered state must be durable, because the log may now be truncated up to it.
   killed.crash(() => true);
@@ -140,14 +140,18 @@ function crashEverywhere(place: Place, change: Change): void {
     try {
       dieIn(change, end, place);
     } catch (cause) {
-      throw new Error(`From ${change.from} to ${change.to}, call ${end}`, { cause });
+      throw new Error(
+        `Failed after a crash at disk call ${end}, going from ` +
+          `version ${change.from} to ${change.to}`,
+        { cause },
+      );
     }
   }
 }
 
 test('the state that MainFile recovers after a crash survives a power loss', () => {
   const images = someImages(1, 2, 10);
-  // The last version changes no page: nothing but its mark is written.
+  // The last version changes no page, so the checkpoint writes only its index and metadata.
   const versions = new RecordedVersions([...images, ...images.slice(-1)]);
   const last = images.length;
   const base = stateDisk();
@@ -161,7 +165,11 @@ test('the state that MainFile recovers after a crash survives a power loss', () 
     const index = openState(disk).mark?.index;
     found.add(index);
     disk.crash(() => true);
-    assert.equal(openState(disk).mark?.index, index, `It died before call ${end}`);
+    assert.equal(
+      openState(disk).mark?.index,
+      index,
+      `Wrong index after a crash before disk call ${end}`,
+    );
   }
   assert.deepEqual([...found], [last - 1, last]);
 });

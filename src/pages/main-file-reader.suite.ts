@@ -15,7 +15,7 @@ export interface ReaderTask {
   readonly pages: SharedPages;
   readonly number: number;
   readonly main: SharedMainFile;
-  /** The first word is 1 when it is time to stop. */
+  /** The test sets the first 32-bit word to 1 to stop the thread. */
   readonly stop: SharedArrayBuffer;
 }
 
@@ -64,7 +64,7 @@ function read({ module, pages, number, main, stop }: ReaderTask): ReaderReport {
       connection.exec(`BEGIN; ${check}; ${check}; COMMIT`);
       transactions++;
     } catch (error) {
-      // With that little memory a slow reader may lose its state.
+      // The test allows so little memory that a slow reader's snapshot may be discarded.
       const { failure } = sqlite;
       if (!/took too long/.test(String(failure))) problem = `${String(error)}, ${String(failure)}`;
       sqlite.forgetFailure();

@@ -16,7 +16,7 @@ import { WRITER_SETTINGS } from './settings.ts';
 import { factsOf, temporaryDirectory } from './state.suite.ts';
 import { PageVersions } from './versions.ts';
 
-/** PAGES_READ_CHECKPOINTS=5000 takes minutes. */
+/** Number of checkpoints to test. With PAGES_READ_CHECKPOINTS=5000 the test takes minutes. */
 const CHECKPOINTS = Number(process.env['PAGES_READ_CHECKPOINTS'] ?? 10);
 
 const SCHEMA = `

@@ -102,7 +102,7 @@ test('MainFile.checkpoint() works again after the disk was full at any of its ca
         assert.equal(Object(error).code, 'disk-full');
         checkOldPages(main, versions, versions.onMain);
         const found = checkPages(openState(disk.fork()), versions);
-        assert([version - 1, version].includes(found), `found ${found}`);
+        assert([version - 1, version].includes(found), `recovered unexpected version ${found}`);
       }
     }
     assert.equal(checkPages(main, versions), version);
@@ -176,7 +176,7 @@ test('MainFile.open() detects every byte of main.state that changed, and a copy 
     copy.flip(path, at, 1 << (at % 8));
     const main = openState(copy);
     assert.equal(main.mark, null);
-    assert.match(main.problem ?? '', /^Cannot read the state: /);
+    assert.match(main.problem ?? '', /^Cannot read the database state file: /);
     if (at % 32 > 0) continue;
     settle((done) => main.installCopy('/data/copy', versions, done));
     assert.deepEqual([checkPages(main, versions), main.problem], [2, null]);

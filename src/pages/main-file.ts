@@ -50,10 +50,10 @@ export class MainFile implements BaseFile {
   readonly #changes: TaskMutex;
   #failure: QuorliteError | null = null;
   readonly #closing: Cancellation = { cancelled: false };
-  /** Cancelled when an installed copy replaces the current state. */
+  /** Cancelled when an installed snapshot replaces the current state. */
   #life: Cancellation = { cancelled: false };
 
-  /** Use `open`. */
+  /** Do not call this directly; use `MainFile.open`. */
   constructor(directory: StateDirectory, state: LiveState) {
     this.#directory = directory;
     this.#state = state;
@@ -64,7 +64,7 @@ export class MainFile implements BaseFile {
    * Opens the state in the directory `path`, which must exist. It first completes or rolls back any
    * checkpoint that a crash interrupted.
    *
-   * @throws {QuorliteError} to `done`: `wrong-version` for a state of release 0.1, `disk`
+   * @throws {QuorliteError} passed to `done`: `disk`, or `wrong-version` for files of release 0.1
    */
   static open(place: StatePlace, done: Done<MainFile>): void {
     const directory = new StateDirectory(place);
@@ -83,7 +83,7 @@ export class MainFile implements BaseFile {
     return this.#state.mark;
   }
 
-  /** Why the state on disk is unusable and a copy is needed, or null if there is no problem. */
+  /** Why the state on disk is unusable and must be restored, or null if there is no problem. */
   get problem(): string | null {
     return this.#state.problem;
   }
@@ -106,8 +106,8 @@ export class MainFile implements BaseFile {
   }
 
   /**
-   * Makes the newest committed version durable, with `facts` about it. Readers on other threads are
-   * not disturbed. `done` receives the mark of the checkpoint.
+   * Makes the newest committed version durable, with the digest and metadata in `facts`. Readers on
+   * other threads are not disturbed. `done` receives the checkpoint's index and metadata.
    */
   checkpoint(versions: VersionedPages, facts: StateFacts, done: Done<StateMark>): void {
     const pages = new PinnedPages(versions, this.#life);
@@ -136,11 +136,11 @@ export class MainFile implements BaseFile {
   }
 
   /**
-   * Replaces the state with the copy in `path`, and resets `versions` to it. A crash leaves either
-   * the old or the new state; after an error, `mark` says which. The copy is fully verified, and is
-   * not deleted.
+   * Replaces the state with the snapshot file at `path`, and resets `versions` to it. A crash
+   * leaves either the old or the new state; after an error, `this.mark` shows which. The snapshot
+   * file is fully verified, and is not deleted.
    *
-   * @throws {QuorliteError} to `done`: `corrupt`, `wrong-version` with nothing changed
+   * @throws {QuorliteError} passed to `done`: `corrupt` or `wrong-version`; nothing is changed
    */
   installCopy(path: string, versions: VersionedPages, done: Done<StateMark>): void {
     this.#run(

@@ -24,7 +24,7 @@ export class PageContents {
     this.spill = new SpillFile(spillPath);
   }
 
-  /** Copies `length` bytes of one page to `into`, from `at` on. */
+  /** Copies `length` bytes of one page to position `at` of the buffer `into`. */
   read(position: number, length: number, into: Uint8Array, at: number): void {
     // `copy` takes half as long as `set`, which copies shared memory word by word.
     if (position < this.bytes.length) this.bytes.copy(into, at, position, position + length);

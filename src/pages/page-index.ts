@@ -64,7 +64,7 @@ export class PageIndex {
     return slot;
   }
 
-  /** The slot of the newest version of all; 0 if there is none. */
+  /** Returns the slot of the newest version of `page`, or 0 if there is none. */
   head(page: number): number {
     if (page >= this.#heads.length) {
       this.#refresh();
@@ -98,7 +98,7 @@ export class PageIndex {
     this.#integers[slot * INTEGERS + PAGE] = page;
   }
 
-  /** Whether main.db has the same content. */
+  /** Whether the page version in `slot` is also stored in main.db. */
   isSaved(slot: number): boolean {
     return this.#integers[slot * INTEGERS + SAVED] === 1;
   }

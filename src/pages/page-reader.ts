@@ -9,8 +9,8 @@ import { ReaderPin, type State } from './readers.ts';
 import type { SharedPages } from './versions.ts';
 
 /**
- * Reads a database on any thread while another one changes it. Between `begin` and `end` it sees
- * one state.
+ * Reads a database on any thread while another thread changes it. Between `begin` and `end` it sees
+ * one consistent state.
  */
 export class PageReader implements State {
   readonly #pin: ReaderPin;
@@ -19,7 +19,10 @@ export class PageReader implements State {
   /** Number of `begin` calls without a matching `end`. */
   #holds = 0;
 
-  /** `number` comes from `PageVersions.readers.add()`. Neither it nor `base` may be shared. */
+  /**
+   * `number` comes from `PageVersions.readers.add()`. Each reader needs its own, and its own
+   * `base`.
+   */
   constructor(share: SharedPages, number: number, base: BaseFile) {
     this.#pin = new ReaderPin(share.control, number);
     this.#contents = new PageContents(share);
@@ -52,8 +55,8 @@ export class PageReader implements State {
   }
 
   /**
-   * Copies `length` bytes of the database to `into`, from `at` on. They start at the byte `offset`
-   * and lie in one page.
+   * Copies `length` bytes at `offset` of the database to position `at` of the buffer `into`. They
+   * must all be within one page.
    *
    * @throws {QuorliteError} `timeout` when the state is no longer kept
    * @throws {DamagedPage}
@@ -81,7 +84,7 @@ export class PageReader implements State {
 
   #check(): void {
     if (this.#pin.isHeld) return;
-    const message = 'The read took too long: the state it reads is no longer kept';
+    const message = 'The read took too long: its snapshot of the database is no longer kept';
     throw new QuorliteError('timeout', message);
   }
 }

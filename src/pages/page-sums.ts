@@ -53,7 +53,7 @@ export class PageSums {
     return { stamp, formats, counter: load(COUNTER), validFor: load(VALID_FOR) };
   }
 
-  /** The checksum of `page`; 0 beyond the last that was set. */
+  /** Returns the checksum of `page`, or 0 if it is beyond the last page with a checksum. */
   get(page: number): number {
     if (SUMS + page >= this.#words.length) this.#refresh();
     return SUMS + page < this.#words.length ? Atomics.load(this.#words, SUMS + page) : 0;

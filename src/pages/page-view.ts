@@ -35,8 +35,8 @@ export class PageView {
   }
 
   /**
-   * Copies `length` bytes of the database to `into`, from `at` on. They start at the byte `offset`
-   * and lie in one page. A page that SQLite never wrote reads as zeros.
+   * Copies `length` bytes at `offset` of the database to position `at` of the buffer `into`. They
+   * must all be within one page. A page that SQLite never wrote reads as zeros.
    *
    * @throws {DamagedPage}
    */

@@ -1,6 +1,6 @@
 import type { Readers, State } from './readers.ts';
 
-/** Keeps a state readable until it is released. Its two numbers can be posted to other threads. */
+/** Keeps a state readable until released. Its version and page count can be sent to any thread. */
 export interface Pin extends State {
   release(): void;
 }
@@ -25,13 +25,13 @@ export class Pins {
     return pin;
   }
 
-  /** Whether the owner has pinned `version` itself. */
+  /** Whether the thread that owns the page index has pinned `version`. */
   isOwned(version: number): boolean {
     for (const pin of this.#owned) if (pin.version === version) return true;
     return false;
   }
 
-  /** Whether the owner has pinned a version before `version`. */
+  /** Whether the thread that owns the page index has pinned a version older than `version`. */
   isOwnedBefore(version: number): boolean {
     for (const pin of this.#owned) if (pin.version < version) return true;
     return false;

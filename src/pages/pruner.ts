@@ -59,7 +59,7 @@ export class Pruner {
       until = version;
       slot = older;
     }
-    // Reading main.db takes no longer than reading the temporary file.
+    // Drop a version that main.db also has: reading it from the temporary file is no faster.
     if (oldest !== 0 && !this.#slots.isMemory(oldest) && index.isSaved(oldest)) {
       this.remove(oldest);
     }

@@ -15,7 +15,7 @@ export interface RaceTask {
   readonly share: SharedPages;
   readonly number: number;
   readonly file: SharedTestFile;
-  /** The first word is 1 when it is time to stop. */
+  /** The test sets the first 32-bit word to 1 to stop the thread. */
   readonly stop: SharedArrayBuffer;
   /** Pages read in each transaction. */
   readonly reads: number;
@@ -67,12 +67,15 @@ export function judge(words: Int32Array, page: number, version: number): string 
   while (!isChanged(page, expected)) expected--;
   const [isPage, isVersion] = words;
   if (isPage !== page || isVersion !== expected) {
-    return `page ${page} of ${version}: got page ${isPage} of ${isVersion}, not of ${expected}`;
+    return (
+      `reading page ${page} at version ${version} returned page ${isPage} written ` +
+      `at version ${isVersion}; expected version ${expected}`
+    );
   }
   const pattern = words[2];
   // Sample the words, including the last: checking all would take longer than reading the page.
   for (let i = WORDS - 1; i > PAGE_COUNT_WORD; i -= 31) {
-    if (words[i] !== pattern) return `page ${page} of ${version} is mixed`;
+    if (words[i] !== pattern) return `page ${page} at version ${version} has inconsistent bytes`;
   }
   return null;
 }
@@ -103,8 +106,9 @@ function race({ share, number, file, stop, reads }: RaceTask): RaceReport {
   while (Atomics.load(isStopped, 0) === 0) {
     const version = reader.begin();
     try {
-      if (version < last) wrong.push(`version ${version} came after ${last}`);
-      if (reader.pageCount !== pageCountAt(version)) wrong.push(`${reader.pageCount} pages`);
+      if (version < last) wrong.push(`version ${version} was read after newer version ${last}`);
+      if (reader.pageCount !== pageCountAt(version))
+        wrong.push(`wrong page count: ${reader.pageCount}`);
       last = version;
       for (let read = 0; read < reads && Atomics.load(isStopped, 0) === 0; read++) {
         const page = 1 + (mix(pages++, number) % reader.pageCount);

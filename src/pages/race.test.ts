@@ -83,7 +83,7 @@ async function race({ memoryPages, spillPagesMax, reads }: RaceOptions): Promise
   return done;
 }
 
-/** Does something random to the versions in each call. */
+/** Returns a function that performs one random operation on `versions` per call. */
 function changes(versions: PageVersions, file: TestFile, bodies: RaceBodies): () => void {
   const random = new Sfc32(SEED, 0);
   const words = new Int32Array(PAGE_BYTES / 4);

@@ -11,7 +11,7 @@ const memory = new SharedArrayBuffer(6 * PAGE_BYTES);
 const pages = Buffer.from(memory);
 const [OLD, NEW, RESULT] = [0, 1, 3];
 
-/** A page of runs of equal bytes, as those of databases are. */
+/** Generates a page made of runs of equal bytes, like a real database page. */
 const page = fc
   .array(fc.tuple(fc.nat(300), fc.nat(255)), { maxLength: 60 })
   .map((runs) => Buffer.concat(runs.map(([length, byte]) => Buffer.alloc(length, byte))))

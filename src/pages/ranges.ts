@@ -4,9 +4,9 @@
  *     ranges = range* 0
  *     range  = length gap bytes
  *
- * `length` is how many bytes changed, at least 1. `gap` is how many stay before them, since the end
- * of the range before or the start of the page. Both are integers, seven bits a byte, the lowest
- * first; a byte of 128 and more says that another one follows.
+ * `length` is the number of changed bytes, at least 1. `gap` is the number of unchanged bytes since
+ * the previous range or the start of the page. Both are varints: seven bits per byte, lowest bits
+ * first, with the high bit set if another byte follows.
  *
  * Ranges contain the new bytes, so applying them twice has the same effect as applying them once.
  */
@@ -67,8 +67,8 @@ export class RangeWriter {
   }
 
   /**
-   * Writes the ranges that turn the page at the slot `before` into the one at `after`, after
-   * `reserve`. False if the pages are equal.
+   * Writes the byte ranges that turn the page in slot `before` into the page in slot `after`. Call
+   * `reserve` first. Returns false if the pages are equal.
    */
   difference(before: number, after: number): boolean {
     const memory = this.#memory;

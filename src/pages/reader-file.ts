@@ -50,7 +50,7 @@ export class ReaderFile implements VirtualFile {
   }
 
   write(): void {
-    throw new Error('A reader wrote to the database');
+    throw new Error('A read-only connection tried to write to the database');
   }
 
   truncate(): void {

@@ -38,7 +38,10 @@ const LINE_BYTES = 64;
 const LINE_WORDS = LINE_BYTES / 4;
 const LINE_DOUBLES = LINE_BYTES / 8;
 
-/** Line 0 has the ticket. Lines 1 and 2 have the cells, of two doubles each. */
+/**
+ * Cache line 0 holds the number of the latest commit (the ticket). Lines 1 and 2 hold a ring of
+ * recent states, each a cell of two doubles.
+ */
 const TICKET = 0;
 const CELLS = 8;
 const FIRST_CELL = LINE_DOUBLES;
@@ -64,7 +67,7 @@ export class Readers {
   add(): number {
     let number = 0;
     while (this.#numbers.includes(number)) number++;
-    assert(number < READERS_MAX, () => `There are ${READERS_MAX} readers already`);
+    assert(number < READERS_MAX, () => `Too many page readers: the limit is ${READERS_MAX}`);
     this.#numbers.push(number);
     return number;
   }
@@ -94,7 +97,7 @@ export class Readers {
       if (transaction === 0) continue;
       const version = this.#doubles[line * LINE_DOUBLES + VERSION] ?? 0;
       const pageCount = this.#doubles[line * LINE_DOUBLES + PAGE_COUNT] ?? 0;
-      // The reader has moved on. It rechecks the ticket, so it will see the newest commit.
+      // The reader's transaction has ended. Its next one will see the newest commit.
       if (Atomics.load(this.#words, line * LINE_WORDS + TRANSACTION) !== transaction) continue;
       take(version, pageCount);
     }

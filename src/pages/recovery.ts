@@ -23,7 +23,7 @@ const PAGES_PER_TURN = 64;
  * Finds the state in a directory, and finishes the checkpoint or installation that a crash
  * interrupted, if it was committed. Files of an unusable state stay as they are.
  *
- * @throws {QuorliteError} `wrong-version` when release 0.1 wrote it
+ * @throws {QuorliteError} `wrong-version` if release 0.1 wrote the directory
  */
 export function* recover(directory: StateDirectory): Task<Recovered> {
   const hasState = directory.exists('main.state');
@@ -117,7 +117,7 @@ function checkMain(main: DiskFile, sums: PageSums): void {
   if (main.size() < pageCount * PAGE_BYTES) throw new DamagedPage(pageCount);
 }
 
-/** Checks each page that the next state does not share with the last one. */
+/** Verifies the checksum of each page that differs between the previous and the next state. */
 function* checkChanges(
   directory: StateDirectory,
   main: DiskFile,

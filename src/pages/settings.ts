@@ -46,7 +46,7 @@ function fix(values: Readonly<Record<string, readonly string[]>>): FixedSettings
     refuse: (name, value) => {
       const allowed = value === null ? undefined : values[name.toLowerCase()];
       if (allowed === undefined || allowed.includes(value?.toLowerCase() ?? '')) return null;
-      return `PRAGMA ${name.toLowerCase()} is fixed`;
+      return `PRAGMA ${name.toLowerCase()} cannot be changed`;
     },
   };
 }

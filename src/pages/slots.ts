@@ -89,7 +89,7 @@ export class Slots {
       this.#refillReserve();
     }
     if (this.freeMemory === 0) this.#owner.forceFree();
-    assert(this.freeMemory > 0, () => 'No page of memory could be made free');
+    assert(this.freeMemory > 0, () => 'Cannot free memory for another page');
     const slot = this.#freeMemory.pop() ?? this.#memoryEnd++;
     this.#index.setPage(slot, page);
     this.#recent[slot] = 1;

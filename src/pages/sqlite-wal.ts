@@ -11,7 +11,7 @@ const HEADER_BYTES = 32;
 const FRAME_HEADER_BYTES = 24;
 const FRAME_BYTES = FRAME_HEADER_BYTES + PAGE_BYTES;
 
-/** The checksums are made of little-endian words. */
+/** The WAL magic number that selects little-endian checksums. */
 const MAGIC = 0x377f0682;
 const VERSION = 3007000;
 
@@ -102,7 +102,7 @@ export class WalReader {
   }
 }
 
-/** Whether `file` is the log that was made with `stamp`. */
+/** Whether `file` is the WAL of the checkpoint identified by `stamp`. */
 export function isWalOf(file: DiskFile, stamp: number): boolean {
   const salts = new Uint8Array(2 * WORD);
   file.read(salts, SALTS_AT);

@@ -1,6 +1,6 @@
 /**
- * The trailer of `main.state` and of every copy: page checksums, metadata, and a fixed-length
- * record that describes them. docs/state.md specifies the format.
+ * The trailer of `main.state` and of every snapshot file: page checksums, metadata, and a
+ * fixed-length record that describes them. docs/state.md specifies the format.
  */
 import { assert } from '../base/assert.ts';
 import { ByteReader, ByteWriter, equalBytes } from '../base/bytes.ts';
@@ -27,7 +27,7 @@ const PIECES_PER_TURN = 64;
 
 /** Data that the state machine stores with a checkpoint. */
 export interface StateFacts {
-  /** 16 bytes. */
+  /** The 16-byte digest of the last applied log entry. */
   readonly digest: Uint8Array;
   /** Arbitrary bytes. Keep them small: every checkpoint writes them. */
   readonly metadata: Uint8Array;
@@ -39,7 +39,7 @@ export interface StateMark extends StateFacts {
   readonly index: number;
 }
 
-/** The mark and page checksums of a state, as stored on disk. */
+/** The index, metadata and page checksums of a state, as stored on disk. */
 export interface StoredState {
   readonly mark: StateMark;
   readonly sums: PageSums;
@@ -101,7 +101,10 @@ export function* readState(
 /** Encodes the final record, without its leading checksum. */
 function encodeRecord({ mark, sums }: StoredState): Uint8Array {
   const { index, digest, metadata } = mark;
-  assert(digest.length === DIGEST_BYTES, () => `The digest has ${digest.length} bytes`);
+  assert(
+    digest.length === DIGEST_BYTES,
+    () => `The digest has the wrong length: ${digest.length} bytes`,
+  );
   const { stamp, formats, counter, validFor } = sums.firstPage;
   const writer = new ByteWriter(RECORD_BYTES);
   writer.u32(metadata.length).u53(index).raw(digest);
@@ -132,10 +135,11 @@ function decodeRecord(bytes: Uint8Array): Fields {
   if (version !== STATE_VERSION || coding !== 0 || pageBytes !== PAGE_BYTES) {
     throw new QuorliteError(
       'wrong-version',
-      `Cannot read the state: it has format ${version}, this quorlite reads ${STATE_VERSION}`,
+      `Cannot read the database state file: it has format ${version}, but this ` +
+        `version of quorlite reads format ${STATE_VERSION}`,
     );
   }
-  if (reader.failed) throw damaged('a number is too large');
+  if (reader.failed) throw damaged('it contains a number that is out of range');
   return { sum, metadataBytes, index, digest, pageCount, firstPage };
 }
 
@@ -144,12 +148,12 @@ function readExactly(file: DiskFile, into: Uint8Array, position: number): Uint8A
   try {
     if (position >= 0) count = file.read(into, position);
   } catch (cause) {
-    throw damaged('the disk cannot read it', cause);
+    throw damaged('the disk returned a read error', cause);
   }
   if (count < into.length) throw damaged('it is too short');
   return into;
 }
 
 function damaged(why: string, cause?: unknown): QuorliteError {
-  return new QuorliteError('corrupt', `Cannot read the state: ${why}`, { cause });
+  return new QuorliteError('corrupt', `Cannot read the database state file: ${why}`, { cause });
 }

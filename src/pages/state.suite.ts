@@ -33,8 +33,8 @@ export function temporaryDirectory(): string {
 export type Images = readonly (readonly Uint8Array[])[];
 
 /**
- * Runs `scripts` one after the other; image 0 is the empty database, and the only row of `version`
- * in image n says n.
+ * Runs `scripts` in order, and returns the database pages after each. Image 0 is the empty
+ * database. In image n, the table `version` has a single row with the value n.
  */
 export function record(scripts: readonly string[]): Images {
   const path = `${temporaryDirectory()}/source.db`;
@@ -161,7 +161,10 @@ export function settle<T>(work: (done: Done<T>) => void): T {
   work((outcome) => void outcomes.push(outcome));
   clock.drain();
   const [outcome] = outcomes;
-  assert(outcome !== undefined && outcomes.length === 1, `${outcomes.length} outcomes`);
+  assert(
+    outcome !== undefined && outcomes.length === 1,
+    `expected one callback, got ${outcomes.length}`,
+  );
   if (outcome.error !== null) throw outcome.error;
   return outcome.result;
 }
@@ -176,14 +179,17 @@ export function save(main: MainFile, versions: RecordedVersions, version: number
   return settle((done) => main.checkpoint(versions, factsOf(version), done));
 }
 
-/** Checks every byte of `main` against the version that it says it has. */
+/** Checks every byte of `main` against the recorded pages for its checkpoint index. */
 export function checkPages(main: MainFile, versions: RecordedVersions): number {
   const index = main.mark?.index ?? 0;
   assert.equal(main.pageCount, versions.pageCount(index));
   const into = new Uint8Array(PAGE_BYTES);
   for (let page = 1; page <= main.pageCount; page++) {
     main.read(page, into, 0);
-    assert(Buffer.compare(into, versions.page(page, index)) === 0, `page ${page} of ${index}`);
+    assert(
+      Buffer.compare(into, versions.page(page, index)) === 0,
+      `page ${page} differs from recorded version ${index}`,
+    );
   }
   if (main.mark !== null) assert.deepEqual(main.mark, { index, ...factsOf(index) });
   return index;
@@ -198,7 +204,10 @@ export function checkOldPages(main: MainFile, versions: RecordedVersions, versio
   for (let page = 1; page <= versions.pageCount(version); page++) {
     if (versions.preserved.has(page)) continue;
     main.read(page, into, 0);
-    assert(Buffer.compare(into, versions.page(page, version)) === 0, `page ${page} of ${version}`);
+    assert(
+      Buffer.compare(into, versions.page(page, version)) === 0,
+      `page ${page} differs from recorded version ${version}`,
+    );
   }
 }
 

@@ -17,7 +17,7 @@ test('StoredPages.read() retries during a concurrent write, and returns a whole 
     sums.set(2, checksum(NEW));
     sums.end();
   };
-  // What the file has at each read, and what the owner does right after it.
+  // For each read: the bytes that the file returns, and the writing thread's next action.
   const reads: [Uint8Array, () => void][] = [
     [OLD.with(0, 9), () => sums.begin()],
     [NEW.with(0, 9), () => {}],

@@ -14,12 +14,12 @@ export interface SharedTestFile {
   readonly sums: SharedArrayBuffer;
 }
 
-/** Notices every page that is read while it changes. */
+/** A test file whose checksums detect any page that is read while it is being written. */
 export class TestFile implements BaseFile {
   readonly share: SharedTestFile;
   readonly #descriptor: number;
   readonly #sums: Uint32Array;
-  /** Pages that were read. */
+  /** Number of pages read. */
   reads = 0;
 
   constructor(share: SharedTestFile) {

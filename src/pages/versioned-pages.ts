@@ -16,7 +16,7 @@ export interface VersionedPages {
   pin(): PinnedVersion;
   /** Copies a page as of a pinned version; one that was never written is zeros. */
   readPage(page: number, version: number, into: Uint8Array, at: number): void;
-  /** Pages whose newest version up to `until` is newer than `version`, ascending. */
+  /** Returns the pages changed after `version` and up to version `until`, in ascending order. */
   changedSince(version: number, until: number): readonly number[];
   /** `page` of `main.db` is about to be overwritten: keeps it for readers that still need it. */
   preserve(page: number): void;
@@ -55,7 +55,10 @@ export class PinnedPages implements BaseFile {
   /** @throws {QuorliteError} `not-ready` when the state was replaced */
   check(): void {
     if (this.#life.cancelled) {
-      throw new QuorliteError('not-ready', 'Cannot save the state: it was replaced meanwhile');
+      throw new QuorliteError(
+        'not-ready',
+        'Cannot save the database: it was replaced by a snapshot in the meantime',
+      );
     }
   }
 

@@ -274,7 +274,7 @@ test('apply() needs no more memory than it was given', () => {
   assert.equal(pages.byteAt(300, 2), 2);
   pages.versions.commit(2);
   pages.checkpoint();
-  // main.db has them all: the temporary file is empty again.
+  // After a checkpoint, main.db has all pages and the temporary file is empty again.
   pages.commit(3, 3, ALL);
   pages.commit(4, 4, ALL);
   assert.equal(pages.versions.usage.spilledBytes < 60 * PAGE_BYTES, true);
@@ -297,7 +297,7 @@ test('apply() revokes the oldest pin when the temporary file exceeds its limit',
   pages.commit(4, 4, ALL);
   pages.commit(5, 5, ALL);
   assert.throws(() => read(oldest, 7), /The read took too long/);
-  // The owner has pinned this one too.
+  // This reader still works, because `pin` protects the same version.
   assert.equal(read(old, 7), 2);
   assert.equal(pages.byteAt(7, pin.version), 2);
   oldest.end();
@@ -319,7 +319,7 @@ test('apply() changes nothing when the body is malformed or a page is damaged', 
   });
   versions.close();
   new Uint32Array(file.share.sums)[8] = 0;
-  // One byte each of pages 7 and 8.
+  // This entry changes one byte in each of pages 7 and 8.
   const body = Uint8Array.of(14, 1, 0, 99, 0, 2, 1, 0, 99, 0);
   assert.throws(() => again.apply(2, body.subarray(0, 8)), /Cannot apply entry 2/);
   assert.throws(() => again.apply(2, body), { name: 'DamagedPage', page: 8 });

@@ -56,9 +56,9 @@ const PAGE_COUNT_AT = 28;
  * The newest states of a database, page by page; older pages are in `main.db`. A version is a raft
  * index. This object belongs to one thread, the owner; `PageReader` reads on any thread.
  *
- * On the leader SQLite writes to the file of `openWriter`, `seal` makes the body of an entry out of
- * what was written, and `sealed` gives it its index. On followers `apply` does the same from the
- * body. Readers see no change before `commit`; until then `dropAfter` can undo it.
+ * On the leader, SQLite writes to the file from `openWriter`, `seal` encodes the changes as an
+ * entry body, and `sealed` assigns its log index. On followers, `apply` makes the same changes from
+ * that body. Readers see no change before `commit`; until then `dropAfter` can undo it.
  *
  *     const body = versions.seal();
  *     if (body.length > 0) versions.sealed(propose(body));
@@ -130,8 +130,8 @@ export class PageVersions {
   }
 
   /**
-   * A file for the one connection that writes, on the newest state. The connection must be closed
-   * before anything but `sealed` changes that state; its writes fail otherwise.
+   * Opens the newest state for the only write connection. Close that connection before any method
+   * other than `sealed` changes the state, or its writes will fail.
    */
   openWriter(heap: Heap): WriterFile {
     const opened = this.#changes;
@@ -172,7 +172,10 @@ export class PageVersions {
    * @throws {DamagedPage} with nothing changed
    */
   apply(version: number, body: Uint8Array): void {
-    assert(this.#draft.isEmpty, () => `Entry ${version} arrived with unsealed changes pending`);
+    assert(
+      this.#draft.isEmpty,
+      () => `Entry ${version} arrived while local changes were not yet in the log`,
+    );
     const malformed = `Cannot apply entry ${version}: its body is malformed`;
     if (!isBody(body, this.pageCount)) throw new QuorliteError('corrupt', malformed);
     const draft = this.#draft;
@@ -198,7 +201,10 @@ export class PageVersions {
   /** Makes all versions up to `version` permanent, and visible to new readers. */
   commit(version: number): void {
     const { version: before, pageCount: pagesBefore } = this.#committed;
-    assert(version >= before, () => `Version ${version} was committed after ${before}`);
+    assert(
+      version >= before,
+      () => `Version ${version} was committed after newer version ${before}`,
+    );
     let count = 0;
     while ((this.#entries[count]?.version ?? Number.POSITIVE_INFINITY) <= version) count++;
     const entries = this.#entries.splice(0, count);
@@ -219,7 +225,10 @@ export class PageVersions {
    */
   dropAfter(version: number): void {
     const { version: committed } = this.#committed;
-    assert(version >= committed, () => `Version ${committed} is committed: ${version} is too old`);
+    assert(
+      version >= committed,
+      () => `Cannot roll back to version ${version}: version ${committed} is already committed`,
+    );
     this.readers.revoke(version + 1, Number.POSITIVE_INFINITY);
     while (this.#last.version > version) {
       for (const page of this.#entries.pop()?.pages ?? []) {
@@ -237,7 +246,7 @@ export class PageVersions {
    */
   keep(share: number = 1): KeptState {
     if (this.#keptCount >= share * KEPT_MAX) {
-      const message = `Cannot keep another state: ${this.#keptCount} reading transactions are open`;
+      const message = `Cannot open another snapshot: ${this.#keptCount} read transactions are open`;
       throw new QuorliteError('overloaded', message);
     }
     this.#keptCount++;
@@ -277,7 +286,7 @@ export class PageVersions {
     this.#view.read((page - 1) * PAGE_BYTES, PAGE_BYTES, into, at);
   }
 
-  /** Pages whose newest version up to `until` is newer than `version`, ascending. */
+  /** Returns the pages changed after `version` and up to version `until`, in ascending order. */
   changedSince(version: number, until: number): number[] {
     const pages: number[] = [];
     const index = this.#index;
@@ -379,7 +388,7 @@ export class PageVersions {
   /** Links the contents that `release` hands over as the newest versions of their pages. */
   #append(version: number, release: (take: (page: number, slot: number) => void) => void): void {
     const { version: before } = this.#last;
-    assert(version > before, () => `Entry ${version} came after ${before}`);
+    assert(version > before, () => `Entry ${version} is out of order: it follows entry ${before}`);
     let { pageCount } = this.#last;
     const pages: number[] = [];
     release((page, slot) => {

@@ -53,7 +53,9 @@ class Pair {
     return this.writer;
   }
 
-  /** Seals and commits on both; returns the length of the entry's body. */
+  /**
+   * Commits the pending changes on the leader and the follower. Returns the entry body's length.
+   */
   commit(): number {
     const body = this.leader.seal();
     if (body.length === 0) return 0;
@@ -155,12 +157,12 @@ test('WriterFile rejects changes to settings that the page versions rely on', ()
     cache_spill: 'OFF',
   };
   for (const [name, value] of Object.entries(refused)) {
-    const fixed = { message: new RegExp(`PRAGMA ${name} is fixed`) };
+    const fixed = { message: new RegExp(`PRAGMA ${name} cannot be changed`) };
     assert.throws(() => pair.writer.exec(`PRAGMA ${name.toUpperCase()} = ${value}`), fixed);
     assert.doesNotThrow(() => pair.writer.exec(`PRAGMA ${name}`));
   }
   assert.equal(ask(pair.writer, 'PRAGMA journal_mode = Memory'), 'memory');
-  assert.throws(() => pair.reader().exec('PRAGMA locking_mode = EXCLUSIVE'), /is fixed/);
+  assert.throws(() => pair.reader().exec('PRAGMA locking_mode = EXCLUSIVE'), /cannot be changed/);
 });
 
 test('WriterFile fails when the database was changed without its connection', () => {

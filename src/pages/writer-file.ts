@@ -29,16 +29,16 @@ export class WriterFile implements VirtualFile {
 
   write(from: number, length: number, offset: number): void {
     assert(length === PAGE_BYTES && offset % PAGE_BYTES === 0, () => {
-      return `SQLite writes ${length} bytes at ${offset}, which is not a page`;
+      return `SQLite wrote ${length} bytes at offset ${offset}, which is not exactly one page`;
     });
-    assert(this.#isCurrent(), () => 'The database was changed under an open writer');
+    assert(this.#isCurrent(), () => 'The database was changed outside the open write connection');
     const { buffer } = this.#heap.bytes;
     if (this.#buffer.buffer !== buffer) this.#buffer = Buffer.from(buffer);
     this.#draft.write(offset / PAGE_BYTES + 1, this.#buffer, from);
   }
 
   truncate(size: number): void {
-    assert(this.#isCurrent(), () => 'The database was changed under an open writer');
+    assert(this.#isCurrent(), () => 'The database was changed outside the open write connection');
     this.#draft.truncate(size / PAGE_BYTES);
   }
 

@@ -12,7 +12,10 @@ export const HRANA_KIND = { result: 0x72, error: 0x65, skipped: 0x73 } as const;
 /** The outcome of one statement. */
 export interface HranaResult {
   readonly kind: keyof typeof HRANA_KIND;
-  /** By `kind`: a StmtResult, description or cursor entries; an Error; or `null` if skipped. */
+  /**
+   * JSON that depends on `kind`. For a result: a Hrana StmtResult, a description or cursor entries.
+   * For an error: a Hrana Error. For a skipped statement: `null`.
+   */
   readonly json: Uint8Array;
 }
 

@@ -67,7 +67,7 @@ export class HranaWriter implements RowsWriter {
   }
 
   close({ changed, lastInsertId, rowsAffected }: ChangesResult): void {
-    assert(this.#isOpen, () => 'Cannot close rows: no result is open');
+    assert(this.#isOpen, () => 'Cannot end the result: no result is open');
     this.#isOpen = false;
     const json = this.#json;
     json.ascii(this.#isCursor ? '\n{"type":"step_end",' : '],');
@@ -108,12 +108,12 @@ export class HranaWriter implements RowsWriter {
   }
 
   resume(results: Uint8Array): void {
-    assert(this.length === 0, () => `Cannot resume: there are ${this.length} bytes already`);
+    assert(this.length === 0, () => `resume() needs an empty writer, found ${this.length} bytes`);
     this.#json.raw(results);
   }
 
   finish(): Uint8Array {
-    assert(!this.#isOpen, () => 'Cannot finish: a result is still open');
+    assert(!this.#isOpen, () => 'Cannot finish the response: a result is still open');
     return this.#json.finish();
   }
 

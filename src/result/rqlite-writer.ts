@@ -82,7 +82,7 @@ export class RqliteWriter implements RowsWriter {
 
   close({ seconds }: ChangesResult): void {
     const shape = this.#open;
-    assert(shape !== null, () => 'Cannot close rows: no result is open');
+    assert(shape !== null, () => 'Cannot end the result: no result is open');
     this.#open = null;
     if (this.#rows === 0) this.#head(shape, null);
     if (this.#rows > 0 || this.#format.associative) this.#json.mark(MARK.closeArray);
@@ -102,13 +102,13 @@ export class RqliteWriter implements RowsWriter {
     this.#json.mark(MARK.closeObject);
   }
 
-  /** Not a part of rqlite's API. */
+  /** Writes a statement's description. rqlite's API has no equivalent. */
   describe(description: Description): void {
     this.#separate();
     this.#json.raw(encodeText(JSON.stringify(description)));
   }
 
-  /** Not a part of rqlite's API. */
+  /** Writes the result of a skipped statement. rqlite's API has no equivalent. */
   skipped(): void {
     this.#separate();
     this.#json.ascii('null');
@@ -121,7 +121,7 @@ export class RqliteWriter implements RowsWriter {
   }
 
   resume(results: Uint8Array): void {
-    assert(this.length === 0, () => `Cannot resume: there are ${this.length} bytes already`);
+    assert(this.length === 0, () => `resume() needs an empty writer, found ${this.length} bytes`);
     const message = replyFailure(results);
     if (message === null) this.#json.raw(results);
     // A length of -1 prevents `rewind` from clearing this earlier failure.
@@ -129,7 +129,7 @@ export class RqliteWriter implements RowsWriter {
   }
 
   finish(): Uint8Array {
-    assert(this.#open === null, () => 'Cannot finish: a result is still open');
+    assert(this.#open === null, () => 'Cannot finish the response: a result is still open');
     const results = this.#json.finish();
     return this.#failure === null ? results : encodeReplyFailure(this.#failure.message);
   }

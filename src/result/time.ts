@@ -6,7 +6,7 @@
 /** The value that go-sqlite3 returns for text that it cannot parse as a time. */
 const ZERO_TIME = '0001-01-01T00:00:00Z';
 
-/** go-sqlite3's `SQLiteTimestampFormats` as one expression; Go takes any fraction after seconds. */
+/** Matches go-sqlite3's `SQLiteTimestampFormats`. Go accepts any number of fractional digits. */
 const TIMESTAMP =
   /^(\d{4})-(\d\d)-(\d\d)(?:[ T](\d{1,2}):(\d\d)(?::(\d\d)(?:[.,](\d+))?([+-]\d\d:\d\d)?)?)?$/;
 

@@ -7,19 +7,19 @@
  *       u32    SQLite's extended result code; 0 if the error did not come from SQLite
  *       text   message
  *     rows:
- *       text   name and declared type of each column, which may be empty; each ends in NUL, which
- *              none contains
+ *       text   name and declared type of each column, which may be empty; each string is
+ *              terminated by NUL
  *       for each row: u8 MARK.row, and for each column u8 TAG, value
  *       u8     MARK.end
  *     rows and changes:
  *       varint rows affected; 0 when the statement changed nothing
  *       INTEGER  last rowid that was inserted, as a value
  *
- * A single result may come in pieces, cut between two rows. When the statement fails then, its
- * error follows the rows.
+ * A single result may be streamed in pieces, split between rows. If the statement fails after some
+ * rows were sent, its error follows those rows.
  *
- * A text or blob is a varint of its length in bytes, and the bytes. Nodes exchange results, so a
- * change needs another protocol in format.ts.
+ * A text or blob is its length in bytes as a varint, followed by the bytes. Nodes exchange results,
+ * so any change to this layout requires a new protocol in format.ts.
  */
 
 /** The kinds of statement results. */

@@ -86,7 +86,10 @@ export class PieceReader {
 }
 
 function malformed(): QuorliteError {
-  return new QuorliteError('wrong-version', 'Malformed results: another version of quorlite?');
+  return new QuorliteError(
+    'wrong-version',
+    'Malformed results: they may come from a different version of quorlite',
+  );
 }
 
 function readResult(reader: ByteReader, bigints: boolean): TypedResult {

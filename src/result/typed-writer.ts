@@ -87,7 +87,7 @@ export class TypedWriter implements RowsWriter {
   }
 
   resume(results: Uint8Array): void {
-    assert(this.length === 0, () => `Cannot resume: there are ${this.length} bytes already`);
+    assert(this.length === 0, () => `resume() needs an empty writer, found ${this.length} bytes`);
     this.#bytes.raw(results);
   }
 

@@ -54,15 +54,18 @@ test('checkSinks() explains invalid settings', () => {
   const wrong: readonly (readonly [unknown, RegExp])[] = [
     [[], /an object that maps sink names/],
     [{ 'a b': null }, /invalid name "a b"/],
-    [{ a: 1 }, /a must be an object/],
-    [{ a: { uri: 'x' } }, /unknown field "uri" in a; use url, envelope, /],
-    [{ a: { url: 'ftp://x' } }, /url of a must begin with http/],
-    [{ a: { url: 'file:../../x' } }, /url of a must begin with/],
-    [{ a: { envelope: 'avro' } }, /envelope of a must be one of quorlite, rqlite, debezium/],
-    [{ a: { match: '(' } }, /match of a is not a regular expression/],
-    [{ a: { batchSize: -1 } }, /batchSize of a must be an integer/],
-    [{ a: { insecure: 'yes' } }, /insecure of a must be a boolean/],
-    [{ a: { tables: 'x' } }, /tables of a must be a list/],
+    [{ a: 1 }, /sink "a" must be an object/],
+    [{ a: { uri: 'x' } }, /unknown field "uri" in sink "a"; use url, envelope, /],
+    [{ a: { url: 'ftp://x' } }, /"url" of sink "a" must begin with http/],
+    [{ a: { url: 'file:../../x' } }, /"url" of sink "a" must begin with/],
+    [
+      { a: { envelope: 'avro' } },
+      /"envelope" of sink "a" must be one of quorlite, rqlite, debezium/,
+    ],
+    [{ a: { match: '(' } }, /"match" of sink "a" is not a regular expression/],
+    [{ a: { batchSize: -1 } }, /"batchSize" of sink "a" must be an integer/],
+    [{ a: { insecure: 'yes' } }, /"insecure" of sink "a" must be a boolean/],
+    [{ a: { tables: 'x' } }, /"tables" of sink "a" must be a list/],
     [{ a: { ['__proto__x']: 1 } }, /unknown field/],
   ];
   for (const [given, message] of wrong)

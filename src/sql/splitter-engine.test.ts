@@ -109,7 +109,7 @@ test('StatementSplitter agrees with SQLite when scripts are random', () => {
     if (all) assert.equal(mine.length, texts.length, JSON.stringify(script));
     for (const [at, source] of texts.entries()) requireSame(mine[at]?.text ?? '', source, script);
   }
-  assert.ok(whole > 10_000, `only ${whole} scripts were legal as a whole`);
+  assert.ok(whole > 10_000, `only ${whole} scripts consisted entirely of valid SQL`);
 });
 
 /** Quoted text and comments, in which a semicolon does not end a statement. */
@@ -126,7 +126,7 @@ test('StatementSplitter agrees with SQLite when tokens are random', () => {
   for (let round = 0; round < 20_000; round++) {
     let soup = '';
     for (let left = 1 + below(random, 9); left > 0; left--) soup += pick(random, alphabet);
-    // A module's arguments may be any tokens, if only their parentheses match.
+    // A virtual table's arguments may be any tokens, as long as the parentheses are balanced.
     const script = `create virtual table f using fts5(${soup}); select 2`;
     const [source] = splitByEngine(database, script).texts;
     // A bare semicolon among the arguments: the one case in which sqlite3_complete() disagrees.

@@ -81,6 +81,6 @@ test('push() takes linear time when a megabyte arrives in small pieces', () => {
   let count = splitter.push("select '").length;
   for (let sent = 0; sent < 1_048_576; sent += piece.length) count += splitter.push(piece).length;
   count += splitter.push("';").length;
-  // Scanning or copying the buffer for every piece would take minutes and meet the runner's limit.
+  // Scanning or copying the buffer for every piece would take minutes, and the test would time out.
   assert.equal(count, 1);
 });

@@ -28,8 +28,8 @@ import {
 /** One statement of a script. */
 export interface ScriptStatement {
   /**
-   * From its first token up to and including its semicolon; without one (only the last statement
-   * can lack it) up to its last token. Comments and white space around it are left out.
+   * The statement's SQL, including its semicolon (only the last statement of a script can lack
+   * one). Surrounding comments and white space are left out.
    */
   readonly text: string;
   /** Where `text` begins in the script, in UTF-16 units. */
@@ -72,7 +72,7 @@ export class StatementSplitter {
   #close = '';
   /** In mode `word`: the start of the word, long enough to recognize a keyword. */
   #word = '';
-  /** In `parameter`: whether its name has a character yet. */
+  /** In mode `parameter`: whether at least one character of the name has been read. */
   #named = false;
   /** Trailing characters that cannot be interpreted until the next piece arrives. */
   #carry = '';

@@ -1,9 +1,9 @@
 /**
- * The state machine of sqlite3_complete() (complete.c): which semicolon ends a statement. Only
- * CREATE TRIGGER holds semicolons of its own, and there only `;`, END, `;` ends it, so that the END
- * of a CASE does not.
+ * The state machine of sqlite3_complete() (complete.c), which decides whether a semicolon ends a
+ * statement. Only CREATE TRIGGER contains inner semicolons. It ends at the sequence `; END ;`, so
+ * the END of a CASE expression does not end it.
  *
- * White space and comments never move it, so they are not among its inputs.
+ * White space and comments never change the state, so they are not inputs.
  */
 
 /** The tokens that the state machine distinguishes. All other tokens are `other`. */
@@ -13,7 +13,7 @@ export type Signal = 'semicolon' | 'other' | 'explain' | 'create' | 'temp' | 'tr
  * - `start`: before the first token of a statement.
  * - `normal`: in a statement that ends at the next semicolon.
  * - `explain`, `create`: after these keywords, while a trigger may still follow.
- * - `trigger`: in a trigger's definition; `semicolon` and `end`: after these in it.
+ * - `trigger`: in a trigger's definition; `semicolon`, `end`: after that token in a trigger.
  */
 export type StatementState =
   | 'start'

@@ -196,13 +196,13 @@ test('databases: an invalid file is rejected and leaves nothing behind', async (
   const small = makeFile((db) => db.exec('PRAGMA page_size=1024; CREATE TABLE t(x)'));
   const wide = makeFile((db) => db.exec("PRAGMA encoding='UTF-16'; CREATE TABLE t(x)"));
   for (const [file, message] of [
-    [wide, /its text is UTF-16, and must be UTF-8/],
+    [wide, /its text is UTF-16, but must be UTF-8/],
     [Buffer.from('no database'), /it is not a SQLite database, or it is encrypted/],
     [Buffer.alloc(8192, 7), /it is not a SQLite database, or it is encrypted/],
-    [whole.subarray(0, 8192), /it is truncated: it has 8192 bytes of 12288/],
+    [whole.subarray(0, 8192), /it is truncated: it has 8192 bytes instead of 12288/],
     [damaged, /it is damaged: /],
     [senseless, /it is damaged: malformed database schema/],
-    [small, /its pages have 1024 bytes, and must have 4096: .*VACUUM/],
+    [small, /its page size is 1024 bytes, but must be 4096: .*VACUUM/],
   ] as const) {
     const loading = databases.load('main', Readable.from([file]));
     await assert.rejects(loading, { code: 'invalid-request', message });

@@ -136,7 +136,7 @@ test("a restricted user's transactions are limited, and end when rights are revo
     const count = 'SELECT count(*) FROM city';
     while (said.at(-1)?.baton !== null && said.length < 65)
       said.push(await runAs(ask, 'ann:a', null, 'BEGIN READONLY', count));
-    assert.match(said.at(-1)?.text ?? '', /Cannot keep another state/);
+    assert.match(said.at(-1)?.text ?? '', /Cannot open another snapshot/);
     assert.equal((await ask('root:r', 'GET /db/backup')).status, 200);
     const { baton } = await runAs(ask, 'root:r', null, 'BEGIN READONLY', count);
     await ask('root:r', 'POST /users/ann', reader('draft'));

@@ -78,7 +78,7 @@ const CALLS: Readonly<Record<string, (db: Quorlite, folder: string) => Promise<v
     await db.databases.configure('small', { vacuumIntervalMs: 0 });
     await db.databases.fork('small', 'copy');
     await db.databases.rename('copy', 'renamed');
-    const full = { message: /it has reached its size limit/ };
+    const full = { message: /database has reached its size limit/ };
     for (const name of ['small', 'renamed']) {
       const small = db.database(name);
       await small.execute`CREATE TABLE t (a)`;

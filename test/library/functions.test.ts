@@ -111,7 +111,9 @@ test('an endless function blocks neither other reads nor the leader', async () =
   await assert.rejects(endless, /enough/);
   // This write runs for longer than an election timeout.
   const write = db.execute`UPDATE article SET title = endless()`;
-  await assert.rejects(write, { message: /did not stop in time, and its thread was ended$/ });
+  await assert.rejects(write, {
+    message: /did not stop in time, and its worker thread was terminated$/,
+  });
   assert.equal(await cluster.leader(), leader);
   await db.execute`INSERT INTO article VALUES ('Afterwards')`;
 });
