@@ -12,12 +12,12 @@ import { parseUser, type User } from './user.ts';
 export function readAuthFile(path: string): readonly User[] {
   try {
     const document: unknown = JSON.parse(readFileSync(path, 'utf8'));
-    if (!Array.isArray(document)) throw new Error('it must be a list of users');
+    if (!Array.isArray(document)) throw new Error('the file must contain a list of users');
     const users = document.map((given) => parseUser(given));
     const names = users.map(({ username }) => username);
     const twice = names.find((name, at) => names.indexOf(name) !== at);
     if (twice !== undefined) throw new Error(`the user ${twice} is listed twice`);
-    if (users.length === 0) throw new Error('it has no user, so nobody could log in');
+    if (users.length === 0) throw new Error('the file lists no users, so nobody could log in');
     return users;
   } catch (cause) {
     const text = `Cannot use the users in ${path}: ${messageOf(cause)}`;

@@ -91,7 +91,7 @@ export function parseGrants({ perms = [], databases = {} }: Fields, what: string
   return {
     perms: permissionsOf(perms, PERMISSIONS, what),
     databases: Object.fromEntries(
-      entries.map(([name, grant]) => [name, parseDatabase(grant, `${what} for ${name}`)]),
+      entries.map(([name, grant]) => [name, parseDatabase(grant, `${what} for database ${name}`)]),
     ),
   };
 }

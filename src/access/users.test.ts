@@ -44,13 +44,16 @@ test("readAuthFile() accepts rqlite's format and explains invalid files", () => 
     ['[{"username":"a","password":""}]', /"password" of the user a/],
     ['[{"username":"a","password":"$scrypt$ln=40,r=8,p=1$AA$AA"}]', /cannot be used/],
     ['[{"username":"a:b"}]', /"username" must have 1/],
-    ['[{"username":"a","databases":{"x":["status"]}}]', /"status" of the user a for x; expected/],
+    [
+      '[{"username":"a","databases":{"x":["status"]}}]',
+      /"status" of the user a for database x; expected/,
+    ],
     [
       '[{"username":"a","databases":{"x":{"tables":{"t":["load"]}}}}]',
       /table t; expected one of exec/,
     ],
     ['[]', /nobody could log in/],
-    ['{}', /must be a list/],
+    ['{}', /must contain a list/],
     ['[', /JSON/],
   ];
   for (const [text, message] of wrong)

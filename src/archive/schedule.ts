@@ -47,7 +47,7 @@ interface Job {
   newest: BackupRecord | null;
   failures: number;
   error: string;
-  /** When the next backup is due, as a `performance.now` time. */
+  /** When the next backup is due, on the `performance.now()` clock. */
   dueAt: number;
 }
 

@@ -16,7 +16,7 @@ const SAVE = `INSERT INTO chains VALUES (?, ?) ON CONFLICT DO UPDATE SET layout 
               WHERE layout ->> 'revision' = (excluded.layout ->> 'revision') - 1`;
 const PRUNE = 'DELETE FROM chains WHERE id NOT IN (SELECT id FROM databases)';
 
-/** The databases among `records` that are chains, with the layouts that this node has now. */
+/** Returns the databases in `records` that use chain replication, with their local layouts. */
 export async function readChains(
   table: CatalogTable,
   { databases }: Records,
@@ -32,7 +32,7 @@ export async function readChains(
   );
 }
 
-/** Stores each layout whose revision follows the stored one. */
+/** Stores each chain layout only if its revision directly follows the stored revision. */
 export async function saveLayouts(
   table: CatalogTable,
   layouts: ReadonlyMap<GroupId, Layout>,
@@ -41,7 +41,7 @@ export async function saveLayouts(
   await table.change([[SCHEMA], ...saves, [PRUNE]], SAVE_MS);
 }
 
-/** A layout as clients see it. */
+/** Converts a chain's layout to the form that is shown to clients. */
 export function viewOf(
   { epoch, order, joining, minimum }: Layout,
   coordinator: NodeId | null,
@@ -60,10 +60,10 @@ export function checkNames(
   for (const id of order) checkName('node', id, idsOf(nodes));
   for (const zone of zones) checkName('zone', parseZone(zone).name, known);
   if (restartEpoch !== 0 && restartEpoch !== layout?.epoch)
-    throw refusal(`it is in epoch ${layout?.epoch ?? 0}, not ${restartEpoch}`);
+    throw refusal(`its current epoch is ${layout?.epoch ?? 0}, not ${restartEpoch}`);
 }
 
-/** @throws {QuorliteError} `invalid-request` when a chain with this policy could take no write */
+/** @throws {QuorliteError} `invalid-request` if the chain could not reach its minimum length */
 export function checkMinimum(given: Partial<ChainPolicy>, cluster: readonly Member[]): void {
   const policy = { ...DEFAULT_POLICY, ...given };
   const nodes = cluster.filter(holdsData);
@@ -72,13 +72,13 @@ export function checkMinimum(given: Partial<ChainPolicy>, cluster: readonly Memb
   const widest = isChosen ? { ...policy, zoneCount: nodes.length } : policy;
   const { length } = place(widest, { key: '', nodes, healthy: nodes, members: [] });
   if (length < policy.minimum)
-    throw refusal(`its minimum is ${policy.minimum}, but it can have only ${length} of the nodes`);
+    throw refusal(`it needs at least ${policy.minimum} members, but can have only ${length}`);
 }
 
 function checkName(kind: string, name: string, names: readonly string[]): void {
   if (names.includes(name)) return;
   const list = [...new Set(names)].map((one) => `"${one}"`).join(', ');
-  throw refusal(`there is no ${kind} "${name}" that can hold data; there are ${list}`);
+  throw refusal(`there is no ${kind} "${name}" that can hold data; choose from ${list}`);
 }
 
 function refusal(reason: string): QuorliteError {

@@ -28,7 +28,7 @@ export class Cleaning {
     this.#timer ??= setTimeout(() => {
       this.#clean()
         .catch((error: unknown) => {
-          this.#logger.warn?.('Cannot clean the catalog', { reason: messageOf(error) });
+          this.#logger.warn?.('Cannot clean up unfinished databases', { reason: messageOf(error) });
         })
         .finally(() => {
           this.#timer = null;

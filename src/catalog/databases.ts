@@ -125,7 +125,7 @@ export class NodeDatabases implements Databases {
     const known = this.#followed.named(name);
     if (known !== undefined) return known.gate;
     if (name === MAIN) return this.main;
-    // Another node may have made it a moment ago.
+    // Another node may have just created the database.
     await this.#catchUp(FIND_MS);
     return this.#get(name).gate;
   }
@@ -270,7 +270,7 @@ export class NodeDatabases implements Databases {
 
   #keepFree(name: string): void {
     if (this.#followed.named(name) === undefined) return;
-    throw new QuorliteError('name-taken', `there is a database ${name} already`);
+    throw new QuorliteError('name-taken', `the database ${name} already exists`);
   }
 
   /** Checks for free disk space and returns a function that writes a copy of the group. */
@@ -358,7 +358,7 @@ async function* within(
   for await (const piece of pieces) {
     bytes += piece.length;
     if (maxBytes > 0 && bytes > maxBytes)
-      throw new QuorliteError('too-large', `the database may have ${maxBytes} bytes at most`);
+      throw new QuorliteError('too-large', `the database exceeds the limit of ${maxBytes} bytes`);
     node.checkFreeSpace(piece.length);
     yield piece;
   }

@@ -12,12 +12,18 @@ import type { MakingParts } from './making.ts';
 /** Timeout for changing the catalog or catching up with it. */
 const STEP_MS = 10_000;
 
-/** The number of departure records kept. Each matters only while older requests can arrive. */
+/**
+ * The number of departure records kept. A record is needed only while requests sent before the
+ * departure can still arrive.
+ */
 const NOTES_MAX = 1000;
 
 const PRUNE = `DELETE FROM departures WHERE id <= (SELECT max(id) FROM departures) - ${NOTES_MAX}`;
 
-/** SQL for the initial members in ?3 minus departing nodes, or all of them if none would stay. */
+/**
+ * SQL that removes departing nodes from the member list in parameter ?3, unless that would leave
+ * the list empty.
+ */
 export const STAYING_FOUNDERS = `(
   SELECT iif(count(*) = 0, ?3, json_group_array(json(value))) FROM json_each(?3)
   WHERE value ->> 'incarnation' NOT IN (SELECT incarnation FROM departures))`;

@@ -23,8 +23,8 @@ function recordsOf(names: Readonly<Record<GroupId, string>>, newestId: number): 
 }
 
 /**
- * A stub node whose groups answer with their id. It started with the groups `before`, and has
- * leftover files of the groups `left`.
+ * A stub node whose groups answer with their id. `before` lists the groups that it had at startup,
+ * and `left` lists the groups of which only files remain.
  */
 function nodeOf(before: readonly GroupId[], left: readonly GroupId[] = []) {
   const groups = new Set<GroupId>(left);
@@ -61,7 +61,7 @@ test('follow() completes removals that a previous run started', () => {
   followed.follow(node, recordsOf({ 1: 'main', 4: 'shop' }, 5), false);
   assert.deepEqual([...groups], [4, 9, 1]);
   followed.follow(node, recordsOf({ 1: 'main' }, 5), true);
-  // A newer database than the catalog knows of is left alone.
+  // A database that is newer than this copy of the catalog is not removed.
   assert.deepEqual([...groups], [9, 1]);
 });
 

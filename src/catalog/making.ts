@@ -23,7 +23,10 @@ const LOOK_MS = 20;
 /** Extra time for the remaining nodes once a majority has the new database. */
 const OTHERS_MS = 5000;
 
-/** Starts a creation. Allows one replacement per database, since an abort reopens the old one. */
+/**
+ * SQL that starts the creation of a database. Only one replacement of a database may be in
+ * progress, because aborting a replacement reopens the old database.
+ */
 const BEGIN = `INSERT INTO databases(maker, replaces, settings)
   SELECT ?2, ?3, json_patch(iif(?3 IS NULL, ${FORKED_SETTINGS}, ${SETTINGS}), ?4)
   WHERE ?3 IS NULL OR
@@ -49,7 +52,7 @@ export interface Source {
   readonly replaces: GroupId | null;
   /** The database to copy the settings from; null for the defaults. */
   readonly like: GroupId | null;
-  /** Overrides of those settings, as JSON. */
+  /** Settings that override the copied or default ones, as JSON. */
   readonly patch?: string;
   readonly write: WriteCopy;
   /** Whether this is a copy of the database it replaces, which is then closed before copying. */
@@ -117,7 +120,10 @@ async function prepare(
     STEP_MS,
   );
   if (begun.rowsAffected !== 1)
-    throw new QuorliteError('moved', 'it is being loaded, renamed or dropped already: try again');
+    throw new QuorliteError(
+      'moved',
+      'the database is already being loaded, renamed or dropped: try again',
+    );
   const id = begun.lastInsertRowid;
   making.add(id);
   try {
@@ -174,7 +180,10 @@ async function closeOld(
 }
 
 function givenUp(): QuorliteError {
-  return new QuorliteError('moved', 'aborted while this node was unreachable: try again');
+  return new QuorliteError(
+    'moved',
+    'the operation was aborted while this node was unreachable: try again',
+  );
 }
 
 /** Waits until a new database is replicated, keeping its leadership on this node. */
@@ -189,7 +198,7 @@ async function whenReplicated(
     if (followed.get(id)?.record.maker !== node.incarnation) throw givenUp();
     // Fail instead of waiting, because the database being replaced may already be closed.
     if (node.lacksNodes(id)) {
-      const text = 'Cannot make the database: its chain has too few members';
+      const text = 'Cannot create the database: its chain has too few members';
       throw new QuorliteError('unavailable', `${text}. Start the nodes that are down`);
     }
     const leader = group.leader();

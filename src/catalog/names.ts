@@ -18,17 +18,18 @@ export function checkName(name: string): void {
   throw new QuorliteError(
     'invalid-request',
     `Cannot name a database ${JSON.stringify(name.slice(0, 2 * LENGTH_MAX))}: a name has 1 to ` +
-      `${LENGTH_MAX} letters, digits, and "_", "-" or ".", and must not start with "-" or "."`,
+      `${LENGTH_MAX} characters (letters, digits, "_", "-", ".") and must not ` +
+      'start with "-" or "."',
   );
 }
 
-/** The error for a name that no database has. */
+/** Returns the error for an unknown database name. The message lists the existing names. */
 export function unknownDatabase(name: string, names: readonly string[]): QuorliteError {
   const others = names.length - TOLD_MAX;
   const more = others > 0 ? ` and ${others} more` : '';
   return new QuorliteError(
     'unknown-database',
-    `there is no database ${JSON.stringify(name.slice(0, 2 * LENGTH_MAX))}; there is ` +
+    `there is no database ${JSON.stringify(name.slice(0, 2 * LENGTH_MAX))}; existing databases: ` +
       `${names.slice(0, TOLD_MAX).join(', ')}${more}`,
   );
 }

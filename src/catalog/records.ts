@@ -29,7 +29,7 @@ export interface DatabaseRecord {
   readonly vacuumedMs: number | null;
 }
 
-/** The databases as of one entry of the catalog. */
+/** The list of databases at one index of the catalog's log. */
 export interface Records {
   readonly databases: readonly DatabaseRecord[];
   /** The highest database id assigned so far. */
@@ -92,7 +92,7 @@ type Row = [
   newestId: number,
 ];
 
-/** The settings that a new database begins with: those of the database ?1, or the defaults. */
+/** SQL for a new database's settings: a copy from the database with id ?1, or the defaults. */
 export const SETTINGS = `ifnull(
   (SELECT json_remove(settings, '$.chain.restartEpoch') FROM databases WHERE id = ?1), '{}')`;
 
@@ -158,7 +158,7 @@ export class CatalogTable {
     await this.#catalog.compact();
   }
 
-  /** Resolves when this node has everything that was committed by now. */
+  /** Resolves when this node has applied all catalog changes committed before the call. */
   caughtUp(timeoutMs: number): Promise<void> {
     return this.#catalog.caughtUp(timeoutMs);
   }

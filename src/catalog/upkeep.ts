@@ -134,6 +134,6 @@ export class Upkeep {
     const free = await ask(group, FREE_SPACE, STEP_MS);
     if (free === 'little') return null;
     if (free === 'much') return run(group, 'VACUUM', WORK_MS);
-    return `it is ${free}: load a backup without unused space (--vacuum) in its place`;
+    return `the database is ${free}: make a backup with --vacuum and load it instead`;
   }
 }

@@ -9,7 +9,7 @@ import { CatalogUsers } from './users.ts';
 
 const TIMEOUT_MS = 1000;
 
-/** The users of a catalog that is a database in memory. */
+/** A catalog of users, backed by an in-memory database. */
 class FakeCatalog {
   readonly database = new DatabaseSync(':memory:');
   readonly users: CatalogUsers = new CatalogUsers(new Users([]), () => ({

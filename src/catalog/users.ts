@@ -59,7 +59,7 @@ export class CatalogUsers implements UserDirectory {
     const given = await withHash(username, fields);
     return this.#change(username, timeoutMs, (old) => {
       if (old === null) return parseUser(mergePatch({}, given));
-      throw new QuorliteError('name-taken', `there is a user ${username} already`);
+      throw new QuorliteError('name-taken', `the user ${username} already exists`);
     });
   }
 
@@ -86,7 +86,7 @@ export class CatalogUsers implements UserDirectory {
       const user = existing(old, username);
       if (!user.tokens.some((one) => one.name === name))
         return { ...user, tokens: [...user.tokens, { name, hash }] };
-      throw new QuorliteError('name-taken', `${username} has a token ${name} already`);
+      throw new QuorliteError('name-taken', `${username} already has a token named ${name}`);
     });
     return token;
   }
@@ -192,7 +192,7 @@ function unknown(username: string): QuorliteError {
 /** Validates a user's fields and replaces a plain password with its hash. */
 async function withHash(username: string, given: unknown): Promise<object> {
   if (typeof given !== 'object' || given === null || 'tokens' in given)
-    throw new QuorliteError('invalid-request', 'a user is an object without "tokens"');
+    throw new QuorliteError('invalid-request', 'a user must be an object without a "tokens" field');
   const fields = { ...given, username };
   const { password } = parseUser(mergePatch({}, fields));
   if (password === null || isHashed(password)) return fields;

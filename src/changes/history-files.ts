@@ -39,7 +39,7 @@ interface Block {
   readonly clockMs: number;
 }
 
-/** A part of the history. */
+/** The change records of a contiguous range of log entries. */
 export interface HistoryPart {
   readonly records: readonly ChangeRecord[];
   /** The part includes all changes up to this log index. */

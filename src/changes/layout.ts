@@ -19,10 +19,10 @@
  * has its `end` in the last one.
  */
 
-/** The version that this build writes, and the newest one that it reads. */
+/** The version of the row change encoding that this build writes. It rejects newer versions. */
 export const CHANGES_VERSION = 1;
 
-/** Bits of the flags. */
+/** The bits of the `flags` byte of encoded row changes. */
 export const FLAG = { schema: 1 } as const;
 
 /** The type codes of items. */

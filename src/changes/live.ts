@@ -219,14 +219,17 @@ export class LiveQueries<Parameters> {
     // SQLite names the tables of the first statement only.
     const splitter = new StatementSplitter();
     if (splitter.push(sql).length + (splitter.finish() === null ? 0 : 1) > 1)
-      throw new QuorliteError('invalid-request', 'Cannot follow more than one statement');
+      throw new QuorliteError(
+        'invalid-request',
+        'A live query cannot have more than one statement',
+      );
     const [names, unrecorded] = await Promise.all(
       [TABLES, UNRECORDED].map((select) => this.#source.read(select, [sql], index)),
     );
     const [table] = unrecorded?.values ?? [];
     if (table === undefined) return new Set(names?.values.map(String));
-    const reason = 'changes of virtual tables and internal tables are not kept';
-    const text = `Cannot follow a result of ${String(table)}: ${reason}`;
+    const reason = 'changes of virtual tables and internal tables are not recorded';
+    const text = `Cannot run a live query on ${String(table)}: ${reason}`;
     throw new QuorliteError('invalid-request', text);
   }
 
@@ -247,7 +250,7 @@ function rowsOf({ columns, values }: LiveRows, given: readonly string[]): Rows {
   const width = columns.length;
   if (width === 0) throw new QuorliteError('invalid-request', 'A live query must return rows');
   if (values.length > ROWS_MAX * width || bytesOf(values) > MIB_MAX * 2 ** 20) {
-    const text = `Cannot follow a result with more than ${ROWS_MAX} rows or ${MIB_MAX} MiB`;
+    const text = `A live query cannot return more than ${ROWS_MAX} rows or ${MIB_MAX} MiB`;
     throw new QuorliteError('too-large', text);
   }
   const usual = columns.includes('id') ? ['id'] : columns;

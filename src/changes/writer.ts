@@ -10,7 +10,7 @@ const KEPT_BYTES_MAX = 1_048_576;
 export interface WrittenTable {
   /** The table's description, encoded by `encodeTable`. */
   readonly bytes: Uint8Array;
-  /** The position among the tables used since the last `take`; -1 if unused. */
+  /** The table's position among those written since `ChangesWriter.take`; -1 if not written. */
   place: number;
 }
 

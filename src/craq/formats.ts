@@ -3,9 +3,10 @@
 import { ByteReader, ByteWriter, decodeText, encodeText } from '../base/bytes.ts';
 import type { Item } from './operations.ts';
 
-/** JSON in which each field `value` is Base64. */
+/** Encodes a message as JSON. Fields named `value` are encoded as Base64. */
 export function encodeJson(message: unknown): Uint8Array {
-  // A Buffer turns itself into a list of numbers before a replacer sees it, so look at its parent.
+  // `JSON.stringify` converts a Buffer before it calls the replacer, so read the original value
+  // from the parent object.
   const text = JSON.stringify(message, (_name, part: { value?: unknown } | null | undefined) =>
     part?.value instanceof Uint8Array
       ? { ...part, value: Buffer.from(part.value).toString('base64') }

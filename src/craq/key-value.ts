@@ -15,16 +15,16 @@ import {
   type Sets,
 } from './operations.ts';
 
-/** A string is stored as UTF-8. */
+/** The value of an object. A string is stored as UTF-8. */
 export type Value = string | Uint8Array;
 
-/** How old an answer may be. Without any field, a read is strong (linearizable). */
+/** How stale a read may be. If no field is set, the read is strong (linearizable). */
 export interface Consistency {
-  /** Any committed version will do. */
+  /** If true, the read may return any committed version, however old. */
   readonly eventual?: boolean;
-  /** The answer has everything that was committed this long ago. */
+  /** The read must see all writes that were committed at least this many milliseconds ago. */
   readonly maxStalenessMs?: number;
-  /** The answer lacks at most this many entries of the chain's log. */
+  /** The read may be at most this many log entries behind. */
   readonly maxLag?: number;
 }
 
@@ -34,7 +34,7 @@ export type Write =
   | { readonly kind: 'increment'; readonly key: string; readonly by: number }
   | { readonly kind: 'delete'; readonly key: string };
 
-/** If all versions of `compare` are current, does the writes in order, and then the reads. */
+/** If each key in `compare` has the given version, the writes run in order, then the reads. */
 export interface Transaction extends Partial<Omit<Sets, 'write'>> {
   readonly write?: readonly Write[];
 }
@@ -43,7 +43,7 @@ export interface Transaction extends Partial<Omit<Sets, 'write'>> {
 export interface Objects {
   transact(sets: Sets): Promise<Committed | Failure>;
   read(key: string, consistency: Consistency): Promise<Item>;
-  /** Includes deleted objects, in any order. */
+  /** Reads all objects, including deleted ones, in any order. */
   readAll(consistency: Consistency): Promise<Item[]>;
 }
 
@@ -137,7 +137,7 @@ export class KeyValue {
    */
   async increment(key: string, by = 1): Promise<number> {
     const result = await this.transact({ write: [{ kind: 'increment', key, by }], read: [key] });
-    return integerOf(must(result?.items[0]?.value, () => 'An increment has no result'));
+    return integerOf(must(result?.items[0]?.value, () => 'The increment returned no result'));
   }
 
   /**
@@ -180,11 +180,11 @@ export class KeyValue {
 
   async #change(write: Write): Promise<number> {
     const result = await this.transact({ write: [write] });
-    return must(result?.versions[0], () => 'A write has no version');
+    return must(result?.versions[0], () => 'The write returned no version');
   }
 }
 
-/** Calls `page` with the last key of each page, until a page is empty. */
+/** Yields pages of objects until one is empty. `page` gets the last key of the previous page. */
 export async function* pagesOf(page: (after: string) => Promise<Item[]>): AsyncGenerator<Item[]> {
   for (let items = await page(''); items.length > 0; items = await page(items.at(-1)?.key ?? '')) {
     yield items;

@@ -1,4 +1,4 @@
-/** The meaning of the operations. Stores use the JavaScript form, and tables the SQL beside it. */
+/** Defines each key-value operation twice: in JavaScript for stores, and in SQL for tables. */
 
 import { encodeText, NO_BYTES } from '../base/bytes.ts';
 import { QuorliteError } from '../base/errors.ts';
@@ -6,10 +6,13 @@ import { QuorliteError } from '../base/errors.ts';
 /** Maximum key size, chosen so that a prefixed key fits LMDB's limit. */
 export const KEY_BYTES_MAX = 1024;
 
-/** The largest value, and the most that one transaction may send. */
+/** Maximum size of one value, and of all values that one transaction sends. */
 export const VALUE_BYTES_MAX: number = 1024 * 1024;
 
-/** The size of each set of a transaction. The largest reply then fits one message between nodes. */
+/**
+ * Maximum number of comparisons, writes or reads in a transaction. With this limit, the largest
+ * reply fits in one message between nodes.
+ */
 const SET_MAX = 16;
 
 /** A page of a listing ends after this many objects, or once it has this many bytes. */
@@ -22,7 +25,7 @@ export const PAGE: { readonly items: number; readonly bytes: number } = {
 export interface Item {
   readonly key: string;
   readonly version: number;
-  /** Null: the object does not exist. */
+  /** The object's value; null if the object does not exist. */
   readonly value: Uint8Array | null;
 }
 
@@ -57,7 +60,7 @@ interface Operation {
   readonly sql: string;
 }
 
-/** The new value for each kind of change. */
+/** How each kind of write computes the object's new value. */
 export const OPERATIONS: Readonly<Record<Change['kind'], Operation>> = {
   write: { apply: (_old, given) => given, sql: 'given' },
   delete: { apply: () => null, sql: 'NULL' },
@@ -108,14 +111,14 @@ export function execute(
 export function checkSets(sets: Sets): void {
   const { compare, write, read } = sets;
   if (![compare, write, read].every((set) => Array.isArray(set) && set.length <= SET_MAX)) {
-    refuse(`compare, write and read are lists of at most ${SET_MAX} entries`);
+    refuse(`"compare", "write" and "read" must be lists of at most ${SET_MAX} entries`);
   }
   keysOf(sets).forEach(checkKey);
   for (const { version } of compare) checkCount('version', version);
   for (const { kind, value } of write) {
     if (typeof kind !== 'string' || !Object.hasOwn(OPERATIONS, kind))
-      refuse(`a kind is one of ${Object.keys(OPERATIONS).join(', ')}`);
-    if (!(value instanceof Uint8Array)) refuse('a value is a string or a Uint8Array');
+      refuse(`the "kind" of a write must be one of ${Object.keys(OPERATIONS).join(', ')}`);
+    if (!(value instanceof Uint8Array)) refuse('a value must be a string or a Uint8Array');
     if (kind === 'increment' && Number.isNaN(integerOf(value)))
       refuse('the amount must be an integer');
   }
@@ -133,7 +136,7 @@ export function keysOf({ compare, write, read }: Sets): string[] {
 export function checkKey(key: unknown): void {
   const isText = typeof key === 'string' && key !== '' && key.isWellFormed() && !key.includes('\0');
   if (!isText || Buffer.byteLength(key) > KEY_BYTES_MAX) {
-    refuse(`a key is a text of 1 to ${KEY_BYTES_MAX} bytes without NUL`);
+    refuse(`a key must be a string of 1 to ${KEY_BYTES_MAX} bytes without NUL`);
   }
 }
 
@@ -151,11 +154,12 @@ export function errorOf(failure: Exclude<Failure, 'conflict'>): QuorliteError {
       )
     : new QuorliteError(
         'invalid-request',
-        'Cannot count: the value and the result must be decimal integers between -2^53 and 2^53',
+        'Cannot increment or decrement: the value and the result must be ' +
+          'decimal integers between -2^53 and 2^53',
       );
 }
 
-/** NaN unless the bytes are a safe integer in its shortest decimal form. */
+/** Parses a decimal integer. Returns NaN unless it is a safe integer in its shortest form. */
 export function integerOf(bytes: Uint8Array): number {
   const text = String.fromCodePoint(...bytes.subarray(0, 20));
   const number = Number(text);

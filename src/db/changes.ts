@@ -19,7 +19,7 @@ const ASK_MS = 5000;
 /** A special index that asks a node where its retained change history starts. */
 const OLDEST: Index = -1;
 
-/** A part ends after this many bytes: a compressed megabyte can hold gigabytes of rows. */
+/** Limit on the decompressed size of a response: one megabyte can expand to gigabytes of rows. */
 const UNPACKED_BYTES_MAX = 4_194_304;
 
 /** A client's request for row changes. */
@@ -29,7 +29,7 @@ export interface ChangesRequest {
   /** How long to wait for the next change. */
   readonly timeoutMs: number;
   readonly reader?: Reader | undefined;
-  /** Return the changes in their stored form, without applying `show`. */
+  /** Return the changes in their stored form, without the `ShowChanges` conversion. */
   readonly isStored?: boolean;
 }
 
@@ -90,7 +90,7 @@ export class Changes {
       });
     });
     if (kind === 'ready' && index > replica.applied)
-      throw notKept(`there is no entry ${index}: the database was replaced`);
+      throw notKept(`there is no log entry ${index}: the database was replaced`);
   }
 
   #checkKept(): void {
@@ -125,7 +125,7 @@ export class Changes {
       const endWait = replica.whenApplied(index, () => {
         timer.cancel();
         if (replica.applied >= index) resolve(true);
-        else reject(new QuorliteError('stopping', 'Cannot wait: the node is stopping'));
+        else reject(new QuorliteError('stopping', 'Cannot wait for changes: the node is stopping'));
       });
       const giveUp = (): void => {
         timer.cancel();
@@ -144,7 +144,7 @@ export class Changes {
       if (part !== null) return part;
     }
     const oldest = this.#options.kept?.after ?? null;
-    const reason = oldest === null ? '' : `, but those after ${oldest} are`;
+    const reason = oldest === null ? '' : `; the history starts after entry ${oldest}`;
     throw notKept(`the changes after entry ${index} are not kept any more${reason}`);
   }
 
@@ -178,7 +178,8 @@ export class Changes {
     }
     const part = replica.damaged || kept === null ? null : kept.read(index);
     // This node cannot answer for an index that it has not reached.
-    if (part === null || part.through < index) answer('not-kept: not here', NO_BYTES);
+    if (part === null || part.through < index)
+      answer('not-kept: This node does not have the requested changes', NO_BYTES);
     else answer(null, encodePart(part));
   }
 }
@@ -204,7 +205,10 @@ function unpackSome(part: HistoryPart): HistoryPart {
 function unpack(record: HistoryPart['records'][number]): HistoryPart['records'][number] {
   const bytes = unpackBody(record);
   if (bytes === null || bytes === 'newer')
-    throw new QuorliteError('wrong-version', 'Cannot read the changes of a newer quorlite');
+    throw new QuorliteError(
+      'wrong-version',
+      'Cannot read changes written by a newer version of quorlite',
+    );
   return { ...record, compression: 0, bytes };
 }
 

@@ -18,7 +18,7 @@ export interface ClosingOptions {
   readonly clock: Clock;
 }
 
-/** Closes a database that another one replaces, or opens it again. Any node may ask. */
+/** Closes a database that is being replaced, or reopens it. Can be called on any node. */
 export class Closing {
   readonly #options: ClosingOptions;
 
@@ -33,8 +33,8 @@ export class Closing {
   }
 
   /**
-   * Closes the database for the group `by`, or opens it if `by` has closed it (0: any group).
-   * Resolves with false if that is known to have changed nothing.
+   * Closes the database because the group with id `by` is replacing it, or reopens it if that group
+   * closed it (0 matches any group). Resolves with false if the call certainly changed nothing.
    */
   async set(action: 'close' | 'open', by: GroupId, timeoutMs: number): Promise<boolean> {
     const { clock } = this.#options;

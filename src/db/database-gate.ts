@@ -47,7 +47,7 @@ export class DatabaseGate implements GroupDatabase {
   #inside: GroupDatabase | null = null;
   #sleeper: Sleeper | null = null;
   #refusal = new QuorliteError('not-ready', 'store not ready: this node is still starting');
-  /** Requests that wait for `enter`. */
+  /** Requests that are waiting for the database to be loaded into memory. */
   #waking: PromiseWithResolvers<GroupDatabase> | null = null;
 
   constructor(clock: Clock) {

@@ -31,10 +31,10 @@ import { readKey, type RequestKey, writeKey } from '../command/request-key.ts';
  *     results
  */
 
-/** The newest version that this node knows. */
+/** The newest version of the forwarded request format that this node understands. */
 const VERSION = 2;
 
-/** The version sent when a request uses no field that an older node would miss. */
+/** The format version of requests that use none of the newer fields, so old nodes accept them. */
 const VERSION_LEAST = 1;
 
 /**
@@ -45,7 +45,7 @@ export const ANSWER_MS = 200;
 
 /** The request fields for transactions that span several requests. */
 export interface InTransaction {
-  /** The name of the transaction to continue, or null. */
+  /** The token of the transaction to continue, or null. */
   readonly transaction: string | null;
   readonly mayStayOpen: boolean;
 }
@@ -68,7 +68,7 @@ export interface ForwardedRead extends Omit<ForwardedWrite, 'key'> {
 export interface ForwardedReply {
   readonly index: number;
   readonly body: Uint8Array;
-  /** The name of the transaction left open, or null. */
+  /** The token of the transaction left open, or null. */
   readonly transaction: string | null;
 }
 
@@ -112,7 +112,7 @@ function encode(
   return writer.blob(header.view()).raw(payload).copy();
 }
 
-/** Whether the request opens or continues a transaction, so that the reply has a name field. */
+/** Whether the request may open or continues a transaction. The reply then names it. */
 function isTransactional({ transaction, mayStayOpen }: InTransaction): boolean {
   return mayStayOpen || transaction !== null;
 }

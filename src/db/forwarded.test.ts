@@ -15,7 +15,7 @@ const LIMIT_MS = 5000;
 
 test('a forwarded request that the leader cannot decode is an error, not an empty answer', () => {
   const answers: unknown[] = [];
-  const never = (): never => assert.fail('it was executed');
+  const never = (): never => assert.fail('a malformed request must not be executed');
   const questions: Questions = {
     ask: never,
     handle: (_topic, onQuestion) => {
@@ -57,7 +57,7 @@ test("a forwarded request that times out still gets the leader's response", () =
     handle: () => {},
   };
   const common = { ...NODE, replica, questions, clock };
-  const never = (): never => assert.fail('it does not lead');
+  const never = (): never => assert.fail('a follower must not execute the request');
   const writes = new Writes({ ...common, execute: never });
   const reads = new Reading({
     ...common,
@@ -95,7 +95,10 @@ test('a forwarded read is cancelled on the leader when the client disconnects', 
         query: () => () => void ended.push('the read'),
         keep: () => assert.fail(),
       },
-      questions: { ask: () => assert.fail('it leads'), handle: (_, on) => (onQuestion = on) },
+      questions: {
+        ask: () => assert.fail('the leader must not forward'),
+        handle: (_, on) => (onQuestion = on),
+      },
     }),
   );
   const follower = new Reading({
@@ -103,11 +106,12 @@ test('a forwarded read is cancelled on the leader when the client disconnects', 
     replica: replicaOf(false),
     engine: {
       closedBy: 0,
-      query: () => assert.fail('it follows'),
+      query: () => assert.fail('a follower must not run the read'),
       keep: () => assert.fail(),
     },
     questions: {
-      ask: ({ body }) => onQuestion('n2', body, () => {}) ?? assert.fail('it cannot be ended'),
+      ask: ({ body }) =>
+        onQuestion('n2', body, () => {}) ?? assert.fail('the read must be cancellable'),
       handle: () => {},
     },
   });
@@ -121,7 +125,10 @@ test('a forwarded read is cancelled on the leader when the client disconnects', 
       forward: true,
       reader: { whenLeft: (left) => (leave = left) },
     },
-    { resolve: () => assert.fail('it has no answer'), reject: ({ code }) => void ended.push(code) },
+    {
+      resolve: () => assert.fail('a cancelled read must not resolve'),
+      reject: ({ code }) => void ended.push(code),
+    },
   );
   assert.deepEqual(ended, []);
   leave();

@@ -47,13 +47,13 @@ export const NO_DATA: DatabaseEngine = {
 export function noData(leader: NodeView | null): QuorliteError {
   const address = leader?.clientAddress ?? '';
   const other = address === '' ? 'another node' : `${leader?.id ?? ''} (${address})`;
-  const text = `Cannot do this here: this node is a witness and has no data. Ask ${other}`;
+  const text = `Cannot serve the request: this node is a witness and has no data. Ask ${other}`;
   return new QuorliteError('no-data', text);
 }
 
 /** Returns the error for a request that only chain members can serve. It lists the members. */
 export function outsideChain({ core }: Replica): QuorliteError {
-  const text = 'Cannot do this here: this node is not a member of the chain. Ask one of';
+  const text = 'Cannot serve the request: this node is not a member of the chain. Ask one of';
   return new QuorliteError('no-data', `${text} ${core.config.voters.join(', ')}`);
 }
 

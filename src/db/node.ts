@@ -58,7 +58,7 @@ export interface NodeOptions extends Participation {
   readonly sleepAfterMs: number;
   /** Bytes of log after which it is compacted, and how much of it is kept for slow followers. */
   readonly compactBytes: number;
-  /** When to make the state durable; null for the default. */
+  /** When to sync the database to disk; null for the default. */
   readonly persist: PersistOptions | null;
   readonly trailingBytes: number;
   /** Development only: delays every sync, to measure as if the disk were slower. */

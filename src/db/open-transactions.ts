@@ -11,10 +11,10 @@ export interface TransactionLimits {
   readonly totalMs: number;
 }
 
-/** Random hex digits in a transaction name; enough to make it unguessable. */
+/** The number of random hex digits in a transaction token; enough to make it unguessable. */
 const ID_DIGITS = 32;
 
-/** The first character of a transaction name, by kind of transaction. */
+/** The first character of a transaction token, by kind of transaction. */
 const KINDS = { read: 'r', write: 'w' } as const;
 
 /** How many ended transactions are remembered, so that errors can say why they ended. */
@@ -39,7 +39,7 @@ export interface HeldTransaction<State> {
 }
 
 interface Held<State> extends HeldTransaction<State> {
-  /** The random secret that is part of every name of this transaction. */
+  /** The random secret that is part of every token of this transaction. */
   readonly id: string;
   /** The number of completed requests. */
   count: number;
@@ -49,8 +49,8 @@ interface Held<State> extends HeldTransaction<State> {
 }
 
 /**
- * Holds clients' open transactions between requests. A transaction name identifies the node that
- * holds it and is valid for one request; each reply contains the next name.
+ * Holds clients' open transactions between requests. A client refers to its transaction by a token
+ * (`name`) that identifies the node and is valid for one request. Each reply has the next token.
  */
 export class OpenTransactions<State> {
   readonly #options: OpenTransactionsOptions<State>;
@@ -72,7 +72,7 @@ export class OpenTransactions<State> {
     return held;
   }
 
-  /** Holds a transaction until its next request. Returns the name that this request must use. */
+  /** Holds a transaction until its next request. Returns the token that this request must send. */
   keep(transaction: HeldTransaction<State>): string {
     const held = transaction as Held<State>;
     held.count++;
@@ -83,7 +83,7 @@ export class OpenTransactions<State> {
       const reason =
         leftMs > limits.idleMs
           ? `${limits.idleMs} ms without a request`
-          : `${limits.totalMs} ms, which is the limit of a transaction`;
+          : `${limits.totalMs} ms, the time limit of a transaction`;
       held.timer = clock.after(Math.max(0, Math.min(limits.idleMs, leftMs)), () => {
         this.#abandon(held, `it was rolled back after ${reason}`);
       });
@@ -91,7 +91,7 @@ export class OpenTransactions<State> {
     return this.#nameOf(held);
   }
 
-  /** Unregisters a transaction and records why it ended. Returns its last name. */
+  /** Unregisters a transaction and records why it ended. Returns its last token. */
   end(transaction: HeldTransaction<State>, reason: string): string {
     const held = transaction as Held<State>;
     this.#held.delete(held.id);
@@ -103,20 +103,24 @@ export class OpenTransactions<State> {
     return this.#nameOf(held);
   }
 
-  /** Returns the transaction and invalidates `name`. Returns an error if the name is not valid. */
+  /** Returns the transaction and invalidates its token `name`, or an error for a bad token. */
   take(name: string): HeldTransaction<State> | QuorliteError {
     const { count, id } = partsOf(name);
     const held = this.#held.get(id);
     if (held === undefined)
-      return transactionEnded(this.#ended.get(id) ?? 'this node does not know it; it is over');
+      return transactionEnded(
+        this.#ended.get(id) ?? 'it is unknown to this node or has already ended',
+      );
     if (held.timer === null || held.count !== count)
-      return transactionEnded('this name was already used: use the name from the latest reply');
+      return transactionEnded(
+        'this transaction token was already used: send the token from the latest reply',
+      );
     held.timer.cancel();
     held.timer = null;
     return held;
   }
 
-  /** Aborts a transaction once its running request, if any, ends. Accepts outdated names. */
+  /** Aborts a transaction once its running request, if any, ends. Accepts outdated tokens. */
   abandon(name: string): void {
     const held = this.#held.get(partsOf(name).id);
     if (held === undefined) return;
@@ -142,13 +146,13 @@ function partsOf(name: string): { readonly id: string; readonly count: number } 
   return { id, count: Number(count) };
 }
 
-/** Returns the node that holds the transaction `name`, or `self` if the name is malformed. */
+/** Returns the node id in a transaction token, or `self` if the token is malformed. */
 export function nodeOf(name: string, self: NodeId): NodeId {
   const at = name.indexOf('@');
   return at < 0 ? self : name.slice(at + 1);
 }
 
-/** Whether the transaction `name` only reads. */
+/** Whether the token `name` belongs to a read-only transaction. */
 export function onlyReads(name: string): boolean {
   return name.startsWith(KINDS.read);
 }

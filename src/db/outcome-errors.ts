@@ -19,7 +19,7 @@ export function notLeader(leader: NodeId | null = null): QuorliteError {
 export function unknownOutcome(reason: string): QuorliteError {
   return new QuorliteError(
     'unknown-outcome',
-    `Cannot tell whether the write happened: ${reason}. Read back before you try again`,
+    `Cannot tell whether the write happened: ${reason}. Check the data before you try again`,
   );
 }
 
@@ -67,7 +67,7 @@ function refusal(reason: RefusalReason): QuorliteError {
       return new QuorliteError(
         'unavailable',
         'Cannot accept the write: the chain has too few members. Start the nodes that are down, ' +
-          'or lower its minimum',
+          'or lower its minimum number of members',
       );
     case 'pending':
     case 'not-ready':

@@ -56,13 +56,13 @@ function read(
     replica: replica as unknown as Replica,
     engine: {
       closedBy: 0,
-      keep: () => assert.fail('it is no transaction'),
+      keep: () => assert.fail('the read must not start a transaction'),
       query: (_request, settle) => {
         settle.resolve(encodeText('rows'));
         return () => {};
       },
     },
-    questions: { ask: () => assert.fail('it leads itself'), handle: () => {} },
+    questions: { ask: () => assert.fail('the leader must not forward'), handle: () => {} },
     clock,
     leaderPatienceMs: 1000,
     leaderContactAgeMs: () => 0,
@@ -101,8 +101,8 @@ function read(
 }
 
 const WAITS = {
-  weak: 'the new leader has applied what came before it',
-  strong: 'a leader that hands over has a successor',
+  weak: 'the new leader has applied all earlier entries',
+  strong: 'a leadership transfer has finished',
 } as const;
 
 for (const level of ['weak', 'strong'] as const) {
@@ -168,7 +168,7 @@ test('read() has the leader answer for a witness, whatever the level', () => {
     const standing = { isReady: false, damaged: false, isWitness: true };
     const { clock, ended } = read(level, standing);
     clock.advance(500);
-    assert.deepEqual(ended, [], 'it leads only to hand over');
+    assert.deepEqual(ended, [], 'the read waits for the witness to transfer leadership');
     clock.advance(600);
     assert.deepEqual(ended, ['no-leader']);
   }

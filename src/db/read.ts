@@ -39,7 +39,10 @@ import { tryAgain } from './try-again.ts';
 import { refusesWait } from './waiting.ts';
 import type { WrittenReply } from './write.ts';
 
-/** Maximum wait for `minIndex`. Beyond it, the node is cut off or the index is invalid. */
+/**
+ * Maximum wait for a read's `minIndex` to be applied. A longer wait means that the node is
+ * disconnected or the index is invalid.
+ */
 const NEW_ENOUGH_MS = 30_000;
 
 /** The engine that answers reads from this node's data. */
@@ -199,7 +202,9 @@ export class Reading {
     };
     const timer = clock.after(Math.min(timeoutMs, NEW_ENOUGH_MS), () => {
       endWait();
-      const text = `stale read: this node has entry ${replica.applied}, not ${minIndex}`;
+      const text =
+        'stale read: this node has applied log entry ' +
+        `${replica.applied}, but not yet ${minIndex}`;
       open.reject(new QuorliteError('stale-read', text));
     });
   }
@@ -211,7 +216,7 @@ export class Reading {
       this.#linearizable({ ...request, level: 'linearizable' }, deadline, open);
       return;
     }
-    // A chain has no heartbeats, so its bound is always the strict one.
+    // A chain has no heartbeats, so its freshness limit always applies to the age of the data.
     if (bound > 0 && !replica.isChain && this.#options.leaderContactAgeMs() > bound) {
       open.reject(new QuorliteError('stale-read', 'stale read'));
       return;
@@ -314,7 +319,7 @@ export class Reading {
       if (answer.kind !== 'answered') {
         // Reads are safe to retry, but a transaction's state exists only on that node.
         if (transaction !== null)
-          open.reject(transactionEnded(`${leader}, which has it, cannot be reached`));
+          open.reject(transactionEnded(`it is open on node ${leader}, which cannot be reached`));
         else this.#wait(request, until.deadline, until.leaderDeadline, open);
         return;
       }
@@ -329,7 +334,7 @@ export class Reading {
       }
       const reply = decodeForwardedReply(answer.body, forwarded);
       if (reply !== null) open.resolve({ ...reply, servedBy: leader });
-      else open.reject(new QuorliteError('no-leader', 'Malformed answer of the leader'));
+      else open.reject(new QuorliteError('no-leader', 'Malformed response from the leader'));
     });
   }
 
@@ -402,7 +407,7 @@ export class Reading {
   /** Ends a read transaction and releases its pinned state. */
   #letGo(held: HeldTransaction<ReadTransaction> | null): void {
     if (held === null) return;
-    this.#kept.end(held, 'its last request has ended it');
+    this.#kept.end(held, 'an earlier request ended it');
     held.state.kept.release();
   }
 

@@ -13,7 +13,10 @@ import type { WrittenReply } from './write.ts';
 const SELECT = { sql: 'SELECT 1', positional: [], named: [] };
 
 test('execute() and query() reject a request over a limit before running it', async () => {
-  const nothing = new Proxy({}, { get: (_, part) => assert.fail(`it used ${String(part)}`) });
+  const nothing = new Proxy(
+    {},
+    { get: (_, part) => assert.fail(`unexpected use of ${String(part)}`) },
+  );
   const database = new ReplicatedDatabase(nothing as DatabaseParts);
   const statements = Array.from({ length: STATEMENTS_MAX + 1 }, () => SELECT);
   const work: Work = { statements, transaction: false, rows: true, format: 1 };

@@ -40,8 +40,7 @@ import {
 import type { Verification, Verified, VerifyRequest } from './verify.ts';
 import type { Writes, WrittenReply } from './write.ts';
 
-const NESTED =
-  'Cannot execute a request within a transaction as one of its own: use SAVEPOINT and RELEASE';
+const NESTED = 'Cannot start a transaction within a transaction: use SAVEPOINT and RELEASE';
 
 /** Timeout for catching up before a copy, which must include all acknowledged writes. */
 const COPY_MS = 30_000;
@@ -56,7 +55,10 @@ const NO_WORK: Work = { ...ROLLBACK, statements: [] };
  */
 const UNDER_WAY_BYTES_MAX = 32 * WORK_BYTES_MAX;
 
-/** Bytes per request exempt from that limit, so that a COMMIT or ROLLBACK is always accepted. */
+/**
+ * Bytes per request that do not count towards `UNDER_WAY_BYTES_MAX`, so that a COMMIT or ROLLBACK
+ * is always accepted.
+ */
 const UNCOUNTED_BYTES = 65_536;
 
 /** The fields of a peer's handshake that the database uses. */
@@ -96,7 +98,7 @@ export interface DatabaseParts {
 /** A replicated database on this node. All client protocols use this class. */
 export class ReplicatedDatabase implements GroupDatabase {
   readonly #parts: DatabaseParts;
-  /** The total counted size of pending requests. */
+  /** The bytes of pending requests that count towards `UNDER_WAY_BYTES_MAX`. */
   #bytes = 0;
 
   constructor(parts: DatabaseParts) {
@@ -267,7 +269,7 @@ export class ReplicatedDatabase implements GroupDatabase {
     return new Promise((resolve, reject) => {
       const bytes = Math.max(0, checkWork(work) - UNCOUNTED_BYTES);
       if (bytes > 0 && this.#bytes + bytes > UNDER_WAY_BYTES_MAX) {
-        const text = `large requests under way have ${this.#bytes} bytes together`;
+        const text = `too many large requests are in progress (${this.#bytes} bytes in total)`;
         throw new QuorliteError('overloaded', `${text}, try again later`);
       }
       this.#bytes += bytes;

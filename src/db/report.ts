@@ -63,7 +63,10 @@ export interface DatabaseReport {
 export interface BackupCounts {
   readonly stored: number;
   readonly failed: number;
-  /** Backups skipped because this process (`unchanged`) or another (`known`) stored that state. */
+  /**
+   * Backups skipped because the same data was already backed up, by this process (`unchanged`) or
+   * by another one (`known`).
+   */
   readonly unchanged: number;
   readonly known: number;
 }

@@ -16,11 +16,11 @@ export interface WriteRequest {
   /** Whether a follower forwards the write to the leader. If false, it fails with `not-leader`. */
   readonly forward: boolean;
   /**
-   * `head`: a chain answers once the write is on its head's disk. Reads may not see the write yet,
-   * and it is lost if the head fails now. Missing, or with Raft: the answer follows the commit.
+   * With `head`, a chain responds once the write is on its head's disk. Reads may not see it yet,
+   * and it is lost if the head fails. By default, and with Raft, the response follows the commit.
    */
   readonly acknowledge?: 'head' | 'tail' | undefined;
-  /** The name of the transaction to continue, taken from the previous reply. */
+  /** The token of the transaction to continue, taken from the previous reply. */
   readonly transaction?: string;
   /** Whether the request may leave a transaction open. By default that is an error. */
   readonly mayStayOpen?: boolean;
@@ -38,8 +38,8 @@ export interface ReadBounds {
   /** Timeout per statement; 0 for none. */
   readonly statementTimeoutMs: number;
   /**
-   * With level `none`: refuse with `stale-read` when this node heard from a leader longer ago than
-   * this; 0 is no bound.
+   * With level `none`: fail with `stale-read` if the last contact with a leader is older than this.
+   * 0 means no limit.
    */
   readonly freshnessMs: number;
   /** Whether `freshnessMs` also limits the data's age, since a connected follower can lag. */
@@ -72,7 +72,7 @@ export interface ReadRequest extends ReadBounds {
   /** Timeout of the whole request, including any wait for an index. */
   readonly timeoutMs: number;
   readonly forward: boolean;
-  /** The name of the read transaction to continue, taken from the previous reply. */
+  /** The token of the read transaction to continue, taken from the previous reply. */
   readonly transaction?: string;
   /** Whether to keep this read's state as a transaction for further reads. */
   readonly mayStayOpen?: boolean;
@@ -84,9 +84,9 @@ export interface Reply {
   readonly body: Uint8Array;
   /** The log index of the write, or that of a linearizable or strong read; else 0. */
   readonly index: number;
-  /** Client address of the node that executed it. */
+  /** The client address of the node that executed the request. */
   readonly servedBy: Address;
-  /** The single-use name with which to continue the open transaction, or null if none is open. */
+  /** The single-use token with which to continue the open transaction; null if none is open. */
   readonly transaction: string | null;
 }
 
@@ -95,7 +95,7 @@ export interface BackupRequest {
   readonly content: BackupContent;
   /** `linearizable` includes all acknowledged writes; `none` uses this node's current data. */
   readonly level: 'linearizable' | 'none';
-  /** Timeout for reaching that consistency level. It does not limit the backup itself. */
+  /** Timeout for catching up as `level` requires. It does not limit the backup itself. */
   readonly timeoutMs: number;
   /** Signals that the client disconnected, which cancels the backup. */
   readonly reader?: Reader;
@@ -105,7 +105,7 @@ export interface BackupRequest {
 export interface Backup {
   /** The last log index included in the backup. */
   readonly index: number;
-  /** Client address of the node that makes it. */
+  /** The client address of the node that makes the backup. */
   readonly servedBy: Address;
   /**
    * The backup file as a stream, which the caller must consume or destroy. It fails if the node can
@@ -128,7 +128,7 @@ export interface NodeView {
   readonly roundTripMs: number;
   /** The last entry that it has applied; missing if it was not asked or did not answer. */
   readonly appliedIndex?: number;
-  /** Why it is not reachable; empty when it is. */
+  /** Why the node is unreachable; empty if it is reachable. */
   readonly error: string;
 }
 

@@ -1,7 +1,7 @@
 import type { Clock } from '../base/clock.ts';
 import type { Replica } from '../replica/replica.ts';
 
-/** Polling is needed too: no event signals that a known leader has become reachable. */
+/** The retry delay. Polling is needed because no event signals that a leader is reachable again. */
 const RETRY_MS = 20;
 
 /**

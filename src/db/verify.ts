@@ -16,7 +16,7 @@ import type { NodeChecksum } from './request.ts';
 /** How long to wait for a disconnected node to reconnect. */
 const RECONNECT_MS = 2000;
 
-/** Retry interval while waiting for that node. */
+/** Retry interval while waiting for a disconnected node. */
 const RETRY_MS = 50;
 
 /** The checksums of all nodes at one log index. */
@@ -29,9 +29,9 @@ export interface Verified {
 export interface VerifiableMachine {
   /** Returns the digest of all entries up to `index`, or null if it is no longer kept. */
   digestAt(index: number): string | null;
-  /** Keeps the state at the next entry, on all nodes, for `contentHash`. */
+  /** Makes all nodes pin their state at the next log entry, so that `contentHash` can read it. */
   holdNext(): void;
-  /** Reads the whole state as it was at a held index from the disk, and hashes it. */
+  /** Reads the state that was pinned at `index` from disk, and hashes it. */
   contentHash(index: number, settle: Settle<string>): void;
 }
 
@@ -94,7 +94,8 @@ export class Verification {
     this.#options.replica.read(deadline, (outcome) => {
       if (outcome.kind === 'ready') settle.resolve(outcome.index);
       else if (outcome.kind === 'outside') this.#hold(deadline, settle);
-      else settle.reject(new QuorliteError('no-leader', 'leader not found: cannot compare'));
+      else
+        settle.reject(new QuorliteError('no-leader', 'leader not found: cannot compare the nodes'));
     });
   }
 
@@ -113,7 +114,7 @@ export class Verification {
       };
       replica.propose({ run, deadline, done });
     } else if (leader === null) {
-      settle.reject(new QuorliteError('no-leader', 'leader not found: cannot compare'));
+      settle.reject(new QuorliteError('no-leader', 'leader not found: cannot compare the nodes'));
     } else {
       const timeoutMs = Math.max(1, Math.ceil(deadline - clock.now()));
       const body = new ByteWriter(4).u32(timeoutMs).copy();
@@ -218,14 +219,16 @@ export class Verification {
     let open = true;
     const timer = clock.after(deadline - clock.now(), () => {
       open = false;
-      const reason = replica.damaged ? 'its database is damaged' : 'the node did not catch up';
-      settle.reject(new QuorliteError('timeout', `Cannot verify the state at ${index}: ${reason}`));
+      const reason = replica.damaged ? 'the database is damaged' : 'the node did not catch up';
+      settle.reject(
+        new QuorliteError('timeout', `Cannot verify the state at log index ${index}: ${reason}`),
+      );
     });
     replica.whenApplied(index, () => {
       if (!open) return;
       timer.cancel();
       if (replica.damaged) {
-        const text = `Cannot verify the state at ${index}: the database is damaged`;
+        const text = `Cannot verify the state at log index ${index}: the database is damaged`;
         settle.reject(new QuorliteError('corrupt', text));
         return;
       }

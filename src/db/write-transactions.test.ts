@@ -26,7 +26,7 @@ function led(known: Uint8Array | QuorliteError = NO_BYTES): {
     ...NODE,
     limits: { idleMs: 60_000, totalMs: 60_000 },
     replica: leader.replica,
-    questions: { ask: () => assert.fail('it leads'), handle: () => {} },
+    questions: { ask: () => assert.fail('the leader must not forward'), handle: () => {} },
     clock: group.clock,
     execute: (work, _deadline, { key }) => {
       if (key !== null) return known;

@@ -51,7 +51,7 @@ function forward(
       handle: () => {},
     },
     clock,
-    execute: () => assert.fail('it does not lead'),
+    execute: () => assert.fail('a follower must not execute the write'),
   });
   writes.write(
     {

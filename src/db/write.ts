@@ -42,15 +42,15 @@ export interface OutgoingWrite {
   /** The write fails with `no-leader` if no leader is found by this time. */
   readonly leaderDeadline: number;
   readonly forward: boolean;
-  /** The name of the transaction to continue, or null. */
+  /** The token of the transaction to continue, or null. */
   readonly transaction: string | null;
   /** Whether the write may leave a transaction open. */
   readonly mayStayOpen: boolean;
   /** The idempotency key. If null, a repeated request is executed again. */
   readonly key: RequestKey | null;
-  /** See `Pending`. */
+  /** Whether a chain responds as soon as the write is on its head's disk, before the commit. */
   readonly isEarly?: boolean;
-  /** See `WriteRequest`. */
+  /** Signals that the client disconnected; see `WriteRequest.reader`. */
   readonly reader?: Reader | undefined;
 }
 
@@ -165,7 +165,7 @@ export class Writes {
     }
     const held = this.#open.take(name);
     if (held instanceof QuorliteError) {
-      // Allow a rollback with an outdated name, because the client may have lost the last reply.
+      // Allow a rollback with an outdated token, because the client may have lost the last reply.
       if (isRollback(write.work)) this.#open.abandon(name);
       this.#recall(write, held, settle);
       return;
@@ -186,14 +186,17 @@ export class Writes {
         this.#rollBack(held.state);
         const error =
           outcome.kind === 'applied'
-            ? transactionEnded('the key of the request was used before')
+            ? transactionEnded('the idempotency key of the request was used before')
             : errorOf(outcome);
         this.#recall(write, error, settle);
       },
     });
   }
 
-  /** Handles a request on an ended transaction. With a key, asks the leader if it committed. */
+  /**
+   * Handles a request on an ended transaction. If the request has an idempotency key, asks the
+   * leader whether an earlier attempt committed.
+   */
   #recall(write: OutgoingWrite, error: QuorliteError, settle: Settle<WrittenReply>): void {
     if (write.key === null || !write.forward) {
       settle.reject(error);
@@ -240,11 +243,11 @@ export class Writes {
     return command;
   }
 
-  /** Returns the transaction name for the client's next request, or null after a normal end. */
+  /** Returns the transaction token for the client's next request, or null after a normal end. */
   #keep(held: HeldTransaction<Transaction>): string | null {
     switch (held.state.state) {
       case 'none':
-        this.#open.end(held, 'its last request has ended it');
+        this.#open.end(held, 'an earlier request ended it');
         return null;
       case 'open':
         return this.#open.keep(held);
@@ -275,7 +278,7 @@ export class Writes {
     const question = { to: leader, topic: TOPIC.propose, body, timeoutMs: timeoutMs + ANSWER_MS };
     const leave = this.#questions.ask(question, (answer) => {
       if (answer.kind === 'not-sent') {
-        const ended = transactionEnded(`${leader}, which has it, cannot be reached`);
+        const ended = transactionEnded(`it is open on node ${leader}, which cannot be reached`);
         if (transaction === null) this.#wait(write, settle);
         else this.#recall(write, ended, settle);
       } else if (answer.kind === 'lost') {
@@ -298,7 +301,7 @@ export class Writes {
   /** Handles the failure of a submitted write: retries it if that is safe, otherwise rejects. */
   #fail(write: OutgoingWrite, error: QuorliteError, settle: Settle<WrittenReply>): void {
     if (write.transaction !== null) this.#recall(write, error, settle);
-    // A chain that is too short is often about to get a member.
+    // Retry if the chain has too few members: often a new member is about to join.
     else if (error.code === 'unavailable' && write.forward) this.#wait(write, settle, error);
     else if (write.key === null || !write.forward) settle.reject(error);
     else if (error.code === 'superseded') this.#wait(write, settle);
@@ -341,7 +344,7 @@ export class Writes {
       { ...forwarded, deadline, leaderDeadline: deadline, forward: false, reader },
       {
         resolve: (reply) => {
-          // The client is gone and will never receive the transaction's name.
+          // The client disconnected and will never receive the transaction token.
           if (reader.isGone && reply.transaction !== null) this.#open.abandon(reply.transaction);
           answer(null, encodeForwardedReply(reply, forwarded));
         },

@@ -125,7 +125,7 @@ class EtcdStore implements Store {
     const body = JSON.stringify(call.body);
     const text = await ask({ url, method: 'POST', headers, body, tls }, signal);
     if (text !== null) return JSON.parse(text);
-    throw new Error('it has no /v3 API over HTTP: etcd 3.4 or later is needed');
+    throw new Error('the server has no /v3 API over HTTP: etcd 3.4 or later is needed');
   }
 }
 

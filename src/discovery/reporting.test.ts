@@ -14,8 +14,8 @@ test('keepReporting() reports a leader at once and then at an interval', async (
   let leader: DiscoveredNode | null = null;
   const discovery: Discovery = {
     mode: 'etcd-kv',
-    find: () => Promise.reject(new Error('not asked')),
-    claim: () => Promise.reject(new Error('not asked')),
+    find: () => Promise.reject(new Error('unexpected call')),
+    claim: () => Promise.reject(new Error('unexpected call')),
     report: ({ id }) => {
       reports.push(id);
       return fails ? Promise.reject(new Error('gone')) : Promise.resolve();

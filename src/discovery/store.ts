@@ -59,7 +59,7 @@ export class StoreDiscovery implements Discovery {
     if (id !== self.id && addr !== self.peerAddress) return false;
     throw new QuorliteError(
       'wrong-incarnation',
-      `Cannot found or join a cluster: the last leader in ${this.#name} is this node (${id}, ` +
+      `Cannot create or join a cluster: the last leader in ${this.#name} is this node (${id}, ` +
         `${addr}), which has since lost its data. If other nodes are running, one of ` +
         'them will become leader and update the key; if the cluster is gone, remove the key',
     );

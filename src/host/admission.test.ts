@@ -72,5 +72,5 @@ test('admit() refuses another cluster and a removed node', () => {
 test('admit() lets a removed id come back with an empty directory', () => {
   const back = { ...hello, id: 'n9', incarnation: 'new' };
   assert.equal(admit(view, { ...back, cluster: null }), null);
-  assert.equal(admit(view, back), null, 'also where it is not known yet that it is back');
+  assert.equal(admit(view, back), null, 'admitted even before its rejoin is known here');
 });

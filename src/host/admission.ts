@@ -8,7 +8,7 @@ export interface AdmissionView {
   readonly cluster: ClusterId | null;
   /** The configuration in force here; null while there is none. */
   readonly config: Config | null;
-  /** Data directories that a committed configuration removed, as far as this node saw it. */
+  /** The data directory ids of the members whose committed removal this node has seen. */
   readonly removed: ReadonlySet<Incarnation>;
 }
 
@@ -40,7 +40,7 @@ export function admit(view: AdmissionView, peer: Hello): string | null {
   }
   if (member !== undefined) {
     return (
-      `wrong-incarnation: Cannot join as ${peer.id}: the cluster knows it with another data ` +
+      `wrong-incarnation: Cannot join as ${peer.id}: the cluster knows this id with another data ` +
       `directory, and this one is new, so its earlier votes and log entries are lost. ` +
       `Remove it first (DELETE /remove with {"id":"${peer.id}"}), then start it again to join, ` +
       `or bring its old data directory back`

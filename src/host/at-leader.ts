@@ -26,8 +26,8 @@ export function requestOf(
 }
 
 /**
- * Calls `here` if this node leads the group, else asks the leader. A request is forwarded once,
- * with the time that is left: two nodes may each think that the other one leads.
+ * Calls `here` if this node leads the group; otherwise forwards the request to the leader. A
+ * request is forwarded only once, because two nodes may each think that the other is the leader.
  */
 export function atLeader(
   { group, isLeader, leadership }: Pick<Replica, 'group' | 'isLeader' | 'leadership'>,

@@ -24,7 +24,7 @@ export interface CatchUpPort {
     minimum: Index,
     done: (outcome: { readonly snapshot: Snapshot } | { readonly error: string }) => void,
   ): void;
-  /** Opens a snapshot; it stays readable until closed, whatever is pruned. */
+  /** Opens a snapshot. It stays readable until closed, even if it is deleted meanwhile. */
   open(snapshot: Snapshot): SnapshotReader;
   ask(
     to: NodeId,
@@ -32,10 +32,10 @@ export interface CatchUpPort {
     timeoutMs: number,
     done: (answer: { readonly body: Uint8Array } | { readonly error: string }) => void,
   ): void;
-  /** Keeps the log from the snapshot on, while it is being sent. */
+  /** Prevents compaction of the log entries after the snapshot while it is being sent. */
   pin(to: NodeId, index: Index): void;
   unpin(to: NodeId): void;
-  /** The transfer ended; when not `ok` the core will ask again. */
+  /** Reports the end of a transfer. After a failure, the consensus core requests a new one. */
   finished(to: NodeId, ok: boolean): void;
 }
 
@@ -100,7 +100,7 @@ export class CatchUp {
     const { index } = snapshot.position;
     this.#port.pin(to, index);
     this.#logger.info?.('Sending a snapshot', { node: to, index, bytes: snapshot.size });
-    // An empty piece first: the follower may hold part of this snapshot, or all of it.
+    // Send an empty chunk first, to ask how much of this snapshot the follower already has.
     this.#send({ to, snapshot, reader }, { offset: 0, length: 0, lost: 0 });
   }
 
@@ -142,7 +142,8 @@ export class CatchUp {
     switch (answer.kind) {
       case 'continue': {
         const length = Math.min(this.#pieceBytes, snapshot.size - answer.offset);
-        if (length <= 0) this.#end(to, reader, `offset ${answer.offset} is beyond the end`);
+        if (length <= 0)
+          this.#end(to, reader, `offset ${answer.offset} is beyond the end of the snapshot`);
         else this.#send(transfer, { offset: answer.offset, length, lost: 0 });
         return;
       }

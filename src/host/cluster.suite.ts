@@ -33,7 +33,7 @@ export class TestCluster {
   readonly network: MemoryNetwork = new MemoryNetwork({ clock: this.clock });
   readonly #nodes = new Map<NodeId, TestNode>();
 
-  /** Three nodes that found a cluster; the role is that of `c`. */
+  /** Starts a cluster of the nodes `a`, `b` and `c`. `role` is the role of node `c`. */
   constructor(role: Role = 'voter', trailingBytes = 0) {
     const how = { join: FOUNDERS, bootstrapExpect: 3, trailingBytes };
     for (const id of ['a', 'b']) this.start(id, how);
@@ -62,7 +62,7 @@ export class TestCluster {
   /** Lets time pass until `condition` holds. */
   until(condition: () => boolean): void {
     for (let left = 1000; !condition(); left--) {
-      assert(left > 0, `waited in vain for ${String(condition)}`);
+      assert(left > 0, `timed out waiting for ${String(condition)}`);
       this.clock.advance(20);
     }
   }

@@ -8,7 +8,7 @@ import type { Config, Member } from '../raft/config.ts';
 import { isJoint } from '../raft/quorum.ts';
 import { needsCare, nextSteps } from './duties.ts';
 
-/** `a` to `c` vote, `s` and `t` are standbys, `r` a replica, `w` a witness, `l` is to leave. */
+/** The role of each test node, by node id. */
 const ROLES: Readonly<Record<string, readonly [role: MemberRole, zone: string]>> = {
   a: ['voter', 'x'],
   b: ['voter', 'y'],
@@ -41,7 +41,7 @@ function settle(config: Config, { lost = '', current = '', free = '' }): string 
     assert.ok(changed.ok);
     config = isJoint(changed.config) ? leaveJoint(changed.config) : changed.config;
   }
-  return assert.fail('it never ends');
+  return assert.fail('the membership changes do not converge');
 }
 
 test('nodes with the voter role are promoted once they catch up; other nodes are not', () => {
@@ -58,7 +58,11 @@ test('a witness votes like any voter, and a standby takes its place likewise', (
 
 test('a standby replaces a lost voter until the voter returns', () => {
   const config = configOf('abc', 'str');
-  assert.equal(settle(config, { lost: 'c', current: 'str' }), 'abt', 'c was in the zone of t');
+  assert.equal(
+    settle(config, { lost: 'c', current: 'str' }),
+    'abt',
+    'standby t is in the same zone as the lost voter',
+  );
   assert.equal(settle(config, { lost: 'c', current: 's' }), 'abs');
   assert.equal(settle(config, { lost: 'bc', current: 'st' }), 'ast');
   assert.equal(settle(config, { lost: 'c', current: 'r' }), 'abc');
@@ -69,7 +73,11 @@ test('a standby replaces a lost voter until the voter returns', () => {
 test('a standby votes while the number of regular voters is even', () => {
   assert.equal(settle(configOf('ab', 's'), { current: 's' }), 'abs');
   assert.equal(settle(configOf('abs', 'c'), { current: 'c' }), 'abc');
-  assert.equal(settle(configOf('a', 's'), { current: 's' }), 'a', 'two would survive no more');
+  assert.equal(
+    settle(configOf('a', 's'), { current: 's' }),
+    'a',
+    'two voters tolerate no more failures than one',
+  );
 });
 
 test('a voter that is a replica now loses its vote, unless it is the last one', () => {

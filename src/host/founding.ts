@@ -36,7 +36,7 @@ export function foundingWriteOfOne(founder: Member, members: readonly Member[]):
 /** Returns the log of a new group that contains only its first write. */
 export function foundedGroup(write: Write): RestoredGroup {
   const { installed: mark, entries, commit } = write;
-  const hardState = must(write.hardState, () => 'The founding write has no term');
+  const hardState = must(write.hardState, () => 'The first write of a new group has no term');
   return { hardState, mark, entries, commit, recovering: null };
 }
 
@@ -51,7 +51,7 @@ export function foundersIn({ members, voters }: Config): readonly Member[] {
 export interface JoinPlan {
   /** Addresses of the nodes to join, or to bootstrap a cluster with. */
   readonly join: readonly Address[];
-  /** The result of `foundersOf`; empty if the node only joins or runs alone. */
+  /** The initial members' addresses (see `foundersOf`); empty if the node joins or runs alone. */
   readonly founders: string;
   /** Whether the node creates a single-node cluster. */
   readonly isAlone: boolean;
@@ -89,9 +89,10 @@ export function foundersOf(options: {
   if (addresses.length === expect) return addresses.join(',');
   throw new QuorliteError(
     'configuration',
-    `Cannot wait for ${expect} founders: --join and this node's address list ` +
-      `${addresses.length} (${addresses.join(', ')}). Give every founder the same --join, all of ` +
-      'them by their advertised address (--peer-advertise), and their number as ' +
-      '--bootstrap-expect',
+    `Cannot wait for ${expect} initial members: the number of nodes in ` +
+      `--join, including this node, is ${addresses.length} (${addresses.join(', ')}). ` +
+      'On every initial member, set --join to ' +
+      'the advertised addresses (--peer-advertise) of all initial members, and set ' +
+      '--bootstrap-expect to their number',
   );
 }

@@ -70,7 +70,7 @@ test('a joining node is accepted and receives the state', () => {
   const { raft } = leader.replica(CLUSTER_GROUP);
   leader.count(CLUSTER_GROUP, 'x');
   leader.replica(CLUSTER_GROUP).compact(0, () => {});
-  assert(raft.first > 1, 'the log alone does not lead there');
+  assert(raft.first > 1, 'the log is compacted, so a new node needs a snapshot');
   const joining = cluster.start('d', { join: ['a:1'], bootstrapExpect: 0 });
   cluster.until(() => raft.config.voters.includes('d'));
   assert.deepEqual(joining.stopped, []);
@@ -93,7 +93,7 @@ test('handOver() finds another leader for every group', () => {
   assert.notEqual(cluster.leaderOf(SECOND), leaving);
   leaving.host.handOver(2000, () => calls++);
   cluster.clock.settle();
-  assert.equal(calls, 2, 'there is nothing to hand over');
+  assert.equal(calls, 2, 'a node that leads no group finishes immediately');
 });
 
 test('a standby replaces a lost voter in every group until the voter returns', () => {

@@ -68,7 +68,10 @@ export class Group {
           this.#snapshots.send(request);
         },
         onDamaged: () => {
-          logger.error?.('The database on this disk is damaged: waiting for a copy', { group });
+          logger.error?.(
+            'The database on this disk is damaged: waiting for a copy from another node',
+            { group },
+          );
           this.#snapshots.repair();
         },
       },

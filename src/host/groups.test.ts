@@ -34,7 +34,11 @@ test('a group is not loaded on any node until it is needed', () => {
   assert(areAsleep(cluster));
   cluster.node('c').host.groups.wake(SECOND);
   cluster.clock.advance(50);
-  assert.equal(cluster.leaderOf(SECOND), cluster.node('c'), 'who needs it leads, at once');
+  assert.equal(
+    cluster.leaderOf(SECOND),
+    cluster.node('c'),
+    'the node that wakes the group becomes its leader',
+  );
 });
 
 test('a node that did not found a group waits for its first entry', () => {
@@ -51,7 +55,7 @@ test('an idle group sleeps on all members together, and wakes with its data inta
   const cluster = withSecond();
   cluster.until(() => areAsleep(cluster));
   cluster.clock.advance(60_000);
-  assert(areAsleep(cluster), 'nothing wakes them');
+  assert(areAsleep(cluster), 'the groups stay asleep');
   for (const id of ['a', 'b', 'c']) {
     cluster.node(id).host.groups.wake(SECOND);
     cluster.clock.advance(50);

@@ -40,7 +40,7 @@ export interface GroupsPort {
   readonly isWitness: boolean;
   /** Idle time after which a group sleeps (is unloaded from memory). */
   readonly sleepAfterMs: number;
-  /** The log of a group as the journal had it at the start; null when there was none. */
+  /** Returns a group's log as recovered from the journal at startup; null if it had none. */
   restored(group: GroupId): RestoredGroup | null;
   /** Writes the first entry of a group. */
   found(group: GroupId, write: Write): void;
@@ -93,7 +93,7 @@ const WAITING_MAX = 256;
  * whichever member wakes first can become leader.
  */
 export class Groups {
-  /** Whether all groups with member `id` have been added. Set by an owner that adds lazily. */
+  /** Whether all groups with member `id` are registered. Set by callers that register lazily. */
   knowsGroupsOf: (id: NodeId) => boolean = () => true;
   readonly #port: GroupsPort;
   readonly #agreement: SleepAgreement;
@@ -148,7 +148,7 @@ export class Groups {
     // A group that may have lost entries must be awake for its leader to repair it.
     if (plan.staysAwake || (log?.recovering ?? null) !== null) this.#wake(hosted);
     else if (this.#members.length > 0 && hasOthers(hosted, this.#members)) {
-      // The group missed the last `follow`. Update its members: a leaving node waits for that.
+      // This group missed the last membership update. Repeat it: a leaving node waits for it.
       this.#alignTimer?.cancel();
       this.#alignTimer = this.#port.clock.after(0, () => this.#align());
     }
@@ -168,9 +168,9 @@ export class Groups {
     const hosted = this.#groups.get(group);
     if (hosted === undefined) {
       this.#port.remove(group);
-      throw new QuorliteError('moved', 'aborted while this node was unreachable: try again');
+      throw new QuorliteError('moved', 'creation aborted while this node was unreachable: retry');
     }
-    assert(hosted.stage === 'asleep' && hosted.log === null, () => `Group ${group} is used`);
+    assert(hosted.stage === 'asleep' && hosted.log === null, () => `Group ${group} is in use`);
     hosted.log = log;
   }
 
@@ -302,7 +302,7 @@ export class Groups {
       return;
     }
     this.#port.openMachine(hosted.plan.group, (error, machine) => {
-      if (machine === null) this.#port.fatal(must(error, () => 'No machine and no error'));
+      if (machine === null) this.#port.fatal(must(error, () => 'Opening the state machine failed'));
       else if (this.#closed) this.#port.closeMachine(machine, () => {});
       else done(machine);
     });

@@ -29,7 +29,7 @@ export interface HostedGroup {
   readonly usage: Usage;
   staysAwake: boolean;
   stage: 'asleep' | 'waking' | 'awake' | 'leaving';
-  /** Its log while it is asleep; null when this node has none yet. */
+  /** The group's log while the group is asleep; null if this node has no log for it yet. */
   log: RestoredGroup | null;
   open: {
     readonly group: Group;

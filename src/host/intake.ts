@@ -61,7 +61,7 @@ export class Intake {
     }
     if (piece.mark.index < this.#port.applied()) {
       // Installing it would roll back data that clients may have read here.
-      answer({ kind: 'refused', reason: 'it is older than the state it would replace' });
+      answer({ kind: 'refused', reason: 'the snapshot is older than the state it would replace' });
       this.#port.tooOld();
       return;
     }
@@ -90,7 +90,7 @@ export class Intake {
     const { partial } = received;
     if (piece.bytes.length > 0) {
       const { offset, bytes } = piece;
-      // The frame's own checksum covered the bytes on the way here.
+      // The checksum of the network frame has already verified these bytes.
       partial.append({ offset, bytes, crc: checksum(bytes) });
     }
     if (partial.isFull) this.#accept(partial, piece.mark, answer);

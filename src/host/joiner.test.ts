@@ -105,7 +105,11 @@ test('Joiner does not count peers whose founder list is different or empty', () 
   assert.deepEqual(events, []);
   peers[1] = founder('x');
   clock.advance(1000);
-  assert.deepEqual(events, ['bootstrap b,c,x'], 'ids are names, addresses are what is listed');
+  assert.deepEqual(
+    events,
+    ['bootstrap b,c,x'],
+    'initial members are matched by address, not by id',
+  );
 });
 
 test('Joiner waits while a replaced founder is still connected', () => {

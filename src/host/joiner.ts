@@ -108,7 +108,7 @@ export class Joiner {
     });
   }
 
-  /** The members of a new cluster, if this node is the one to make it; else null. */
+  /** Returns the initial members if this node should create the cluster now, otherwise null. */
   #gathered(): readonly Member[] | null {
     const { self, port } = this.#options;
     const { founders, isAlone } = this.#plan;

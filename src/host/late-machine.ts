@@ -130,6 +130,6 @@ export class LateMachine implements Machine {
   }
 
   get #opened(): Machine {
-    return must(this.#machine, () => 'The machine is not open');
+    return must(this.#machine, () => 'The state machine is not open');
   }
 }

@@ -116,7 +116,11 @@ test('makeReplica() durably records that the log lost applied entries', () => {
   assert.equal(reasonOn(disk), null);
   assert.equal(start(disk, 5).raft.status().recovering, true);
   assert.match(reasonOn(disk) ?? '', /ahead of the log/);
-  assert.equal(start(disk, 1).raft.status().recovering, true, 'also when the state goes back');
+  assert.equal(
+    start(disk, 1).raft.status().recovering,
+    true,
+    'still recovering after a restart with an older state',
+  );
 });
 
 test('makeReplica() durably records a gap between the state and the start of the log', () => {
@@ -127,7 +131,7 @@ test('makeReplica() durably records a gap between the state and the start of the
     installed: { index: 10, term: 1, config },
   });
   assert.equal(start(disk, 5).raft.status().recovering, true);
-  assert.match(reasonOn(disk) ?? '', /begins after entry 10, the database ends at 5/);
+  assert.match(reasonOn(disk) ?? '', /begins after entry 10, but the database ends at entry 5/);
 });
 
 test('makeReplica() does not mistake overwritten entries for those of the leader', () => {
@@ -158,7 +162,11 @@ test('makeReplica() does not mistake overwritten entries for those of the leader
     const newest = entriesFrom(10, 1, 3);
     assert.equal(appended({ index: 9, term: 2 }, newest), -1);
     assert.equal(raft.status().commit, 0);
-    assert.equal(raft.status().recovering, true, 'an entry vouches for none before it');
+    assert.equal(
+      raft.status().recovering,
+      true,
+      'a new entry does not prove that earlier entries are intact',
+    );
     const founding = raft.entries(0, 1);
     const whole = [...founding, ...entriesFrom(2, 1, 1), ...entriesFrom(3, 7, 2), ...newest];
     assert.equal(appended({ index: 0, term: 0 }, whole), applied, 'nothing is applied twice');

@@ -62,7 +62,8 @@ export function makeReplica(parts: ReplicaParts): MadeReplica {
   const { group, machine, options, ports, host, measures, events } = parts;
   const { clock, logger, transport, journal, snapshots } = ports;
   const start = reconcile(parts.restored, machine.applied, snapshots.list(group));
-  if (start.lost !== null) logger.warn?.('Waiting for a copy of the state', { reason: start.lost });
+  if (start.lost !== null)
+    logger.warn?.('Waiting for a copy of the state from another node', { reason: start.lost });
   if (start.restored.recovering && (parts.restored?.recovering ?? null) === null) {
     // The journal did not detect this damage itself. Record it so that it survives a restart.
     journal.damaged(group, start.lost ?? 'the state is ahead of the log', () => {});
@@ -164,7 +165,7 @@ export function reconcile(
       replacesLog: true,
     },
     unfinished: null,
-    lost: `the log begins after entry ${mark.index}, the database ends at ${applied}`,
+    lost: `the log begins after entry ${mark.index}, but the database ends at entry ${applied}`,
   };
 }
 

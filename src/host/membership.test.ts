@@ -24,7 +24,7 @@ type ChangeDone = Parameters<Replica['changeConfig']>[2];
 
 const ECHO = { readSequence: 0, sentAtMs: 0, recovering: false, fit: true } as const;
 
-/** `a` leads `b` and `c`; `b` answers when told to, `c` never does. */
+/** Sets up the leader `a`. Follower `b` responds on demand; follower `c` never responds. */
 function leading() {
   const voters = ['a', 'b', 'c'];
   const raft = new Raft(
@@ -98,7 +98,7 @@ test('Membership.join() reports success only once the configuration is committed
   membership.join(memberOf('d', 'd'), 500, () => {});
   membership.join(memberOf('d', 'd'), 500, (outcome) => told.push(outcome));
   clock.advance(100);
-  assert.deepEqual(told, [], 'it may still fall back');
+  assert.deepEqual(told, [], 'no response before the change is committed');
   agree();
   clock.advance(100);
   assert.deepEqual(told, [null]);
@@ -137,12 +137,16 @@ test('Membership.remove() keeps a member until no database needs it, and says so
   assert.match(told.join(), /^timeout: c is still needed/);
   assert.equal(membership.config.members.length, 3);
   membership.onHello(memberOf('c', 'c'));
-  assert.equal(membership.config.members[2]?.role, 'leaving', 'whatever it says of itself');
+  assert.equal(
+    membership.config.members[2]?.role,
+    'leaving',
+    'a handshake does not reset the role',
+  );
   remove();
   needed.clear();
   clock.advance(1100);
   assert.equal(membership.config.members.length, 2);
-  assert.equal(told.length, 1, 'it may still fall back');
+  assert.equal(told.length, 1, 'no response before the change is committed');
   agree();
   clock.advance(100);
   assert.equal(told[1], null);

@@ -259,7 +259,8 @@ export class Membership {
     const isOwn = steps.some(
       (step) => (step.kind === 'remove' || step.kind === 'demote') && step.id === leader,
     );
-    if (isOwn && this.#replica.transferLeadership(null).ok) done('not-leader: Another node leads');
+    if (isOwn && this.#replica.transferLeadership(null).ok)
+      done('not-leader: Leadership is being transferred');
     else this.#change({ steps }, this.#clock.now() + CHANGE_MS, done);
   }
 

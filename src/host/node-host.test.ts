@@ -171,7 +171,7 @@ test('NodeHost does not install a snapshot that was corrupted on disk', async ()
   const { disk: after, machine, stopped } = start(disk, clock);
   assert.deepEqual(machine.restored, []);
   assert.match(String(stopped[0]), /Cannot use snapshot/);
-  // The next start has no copy: it waits for one from the leader.
+  // After the restart the node has no snapshot, and waits for one from the leader.
   const again = start(after, clock);
   assert.deepEqual(again.stopped, []);
   assert.equal(again.offer(90)?.kind, 'continue');

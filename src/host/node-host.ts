@@ -256,8 +256,8 @@ export class NodeHost implements TransportEvents {
     const [, code, text = ''] = REFUSAL.exec(reason) ?? [];
     if (code === undefined) return;
     if (code === 'not-member') this.#roster.onRefused();
-    // A peer from another cluster is only a wrong join address, unless this node has no other
-    // members. All other refusals are fatal.
+    // A refusal from another cluster only means that a join address is wrong, unless this node
+    // knows no other members. All other refusals are fatal.
     const isEnd = code !== 'wrong-cluster' || this.config.members.length <= 1;
     if (isEnd) this.fail(new QuorliteError(code as ErrorCode, text));
   }
@@ -330,7 +330,7 @@ export class NodeHost implements TransportEvents {
     });
   }
 
-  /** Makes a cluster whose first database has data from the beginning. */
+  /** Creates a cluster whose first database starts with the given initial data. */
   async #bootstrapOn(
     { write, isOptional }: InitialData,
     members: readonly Member[],
@@ -359,7 +359,10 @@ export class NodeHost implements TransportEvents {
       const cluster = this.#newCluster();
       this.#belongTo(cluster);
       const log = foundedGroup(write);
-      logger.info?.('Made a new cluster', { cluster, members: membersIn(log).map(({ id }) => id) });
+      logger.info?.('Created a new cluster', {
+        cluster,
+        members: membersIn(log).map(({ id }) => id),
+      });
       this.#enter(log);
     });
     journal.flush();
@@ -369,7 +372,7 @@ export class NodeHost implements TransportEvents {
     this.#ports.openMachine(CLUSTER_GROUP, (error, machine) => {
       if (this.#stopped) return;
       if (machine === null) {
-        this.fail(error ?? new Error('There is no machine'));
+        this.fail(error ?? new Error('Opening the state machine failed'));
         return;
       }
       const group = this.#open(CLUSTER_GROUP, machine, restored);

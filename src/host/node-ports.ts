@@ -50,7 +50,7 @@ export interface NodePorts {
   readonly transport: Transport;
   readonly calls: Calls;
   readonly journal: NodeJournal;
-  /** The log of a group as the journal had it at the start; null when there was none. */
+  /** Returns a group's log as recovered from the journal at startup; null if it had none. */
   restored(group: GroupId): RestoredGroup | null;
   openMachine(group: GroupId, done: (error: Error | null, machine: Machine | null) => void): void;
   /** Closes a state machine; calls `done` once its files can be reopened. */
@@ -76,7 +76,7 @@ export interface NodeHostOptions extends Participation {
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
   readonly compactBytes: number;
-  /** When to make the state durable; null for the default. */
+  /** When to sync the state machine to disk; null for the default. */
   readonly persist: PersistOptions | null;
   readonly trailingBytes: number;
   /** Leaders may answer reads by lease; off unless the operator trusts the clocks. */

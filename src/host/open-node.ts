@@ -32,7 +32,7 @@ import { SystemClock, SystemRandom } from './system.ts';
 /** How long stopping waits for another node to take leadership over. */
 const HAND_OVER_MS = 2000;
 
-/** Large enough to be cheap, small enough not to hold up the connection. */
+/** The snapshot chunk size: large enough to be efficient, small enough not to delay messages. */
 const SNAPSHOT_PIECE_BYTES = 1024 * 1024;
 
 /** Fixed settings that operators cannot change. */
@@ -64,13 +64,13 @@ export interface OpenNodeOptions extends Participation {
   readonly heartbeatIntervalMs: number;
   readonly sleepAfterMs: number;
   readonly compactBytes: number;
-  /** When to make the state durable; null for the default. */
+  /** When to sync the state machine to disk; null for the default. */
   readonly persist: PersistOptions | null;
   readonly trailingBytes: number;
   readonly syncDelayMs: number;
   readonly logger: Logger;
   readonly version: string;
-  /** The newest format of log entries that the machine understands. */
+  /** The newest log entry format that the state machine understands. */
   readonly entryFormat: number;
   /** Opens the database of a group. Its directory already exists. */
   readonly openMachine: (group: GroupId, place: MachinePlace) => Promise<Machine>;
@@ -278,7 +278,7 @@ function joinPlanOf(options: OpenNodeOptions, storage: NodeStorage): JoinPlan {
   const isAlone = plan.isAlone || plan.founders === self;
   if (isAlone && rejoin.length > 0) return { ...EMPTY_JOIN_PLAN, join: rejoin };
   if (!plan.isAlone || options.role !== 'witness') return plan;
-  const text = 'it has no data. Give it addresses of other nodes to join';
+  const text = 'a witness stores no data. Specify the addresses of other nodes to join';
   throw new QuorliteError('configuration', `Cannot create a cluster as witness: ${text}`);
 }
 
@@ -294,8 +294,8 @@ function keepRole({ role }: OpenNodeOptions, storage: NodeStorage): void {
   if (before === 'leaving' || (before === 'witness') === (role === 'witness')) return;
   throw new QuorliteError(
     'configuration',
-    `Cannot start as ${role}: this node joined as ${before}. Start it as that, or remove it from ` +
-      'the cluster and let it join with an empty data directory',
+    `Cannot start as ${role}: this node joined as ${before}. Start it in that role, or ` +
+      'remove it from the cluster and let it join with an empty data directory',
   );
 }
 
@@ -309,7 +309,10 @@ function rememberCluster({ directory, journal }: NodeStorage, cluster: ClusterId
   journal.setCluster(cluster);
 }
 
-/** Deletes the directory last: while it exists, an interrupted removal is retried. */
+/**
+ * Removes a group from disk. Its directory is deleted last, because an interrupted removal is
+ * retried as long as the directory exists.
+ */
 function removeGroup({ directory, journal }: NodeStorage, store: SnapshotStore, group: GroupId) {
   journal.forget(group, () => {
     store.forget(group);

@@ -80,7 +80,7 @@ export function openStorage(options: StorageOptions): NodeStorage {
   };
 }
 
-/** The id a data directory was made with; null when there is none. */
+/** Returns the node id stored in a data directory, or null if there is none. */
 function storedId(disk: Disk, path: string): NodeId | null {
   const file = `${path}/quorlite.json`;
   if (!disk.exists(file)) return null;

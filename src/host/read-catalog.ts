@@ -55,12 +55,13 @@ async function catchUp(machine: Machine, { storage, snapshots }: StoredNode): Pr
   const entries = restored.entries.filter(({ index }) => index > machine.applied);
   const through = entries.at(-1)?.index ?? machine.applied;
   const normal = entries.filter(({ kind }) => kind === 'normal');
-  if (!machine.apply(normal, through)) throw incomplete('its database is damaged');
+  if (!machine.apply(normal, through)) throw incomplete('the catalog is damaged');
 }
 
 function incomplete(reason: string): QuorliteError {
   return new QuorliteError(
     'corrupt',
-    `Cannot recover this node: its list of databases is incomplete: ${reason}. Recover another one`,
+    'Cannot recover this node: its list of databases is incomplete: ' +
+      `${reason}. Recover another node`,
   );
 }

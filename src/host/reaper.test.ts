@@ -51,7 +51,7 @@ test('Reaper removes members that stay unreachable, one at a time', () => {
   away.delete('b');
   for (const end of ends) end();
   clock.advance(1000);
-  assert.deepEqual(removed, ['b', 'c'], 'its time went on');
+  assert.deepEqual(removed, ['b', 'c'], 'the absence of c was counted while b was removed');
   reaper.close();
 });
 
@@ -63,7 +63,7 @@ test('Reaper does not count the time in which its node did not lead', () => {
   clock.advance(1000);
   away.delete('b');
   clock.advance(LIMIT_MS);
-  // A restart of `b`, just when this node leads again.
+  // Node `b` restarts just when this node becomes leader again.
   away.add('b');
   state.isLeader = true;
   clock.advance(2000);

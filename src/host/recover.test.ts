@@ -58,7 +58,7 @@ async function recover(disk: MemoryDisk, applied = 0): Promise<void> {
   storage.journal.close();
 }
 
-/** The disk of a node of three, which has written entries that may not be committed. */
+/** Returns the disk of one member of a three-node cluster, with possibly uncommitted entries. */
 function diskOfMember(): MemoryDisk {
   const disk = new MemoryDisk();
   const { storage } = openDisk(disk);
@@ -138,7 +138,7 @@ test('makeClusterAlone() can be interrupted at any call to the disk, and done ag
 test('makeClusterAlone() continues from a state that is ahead of the log', async () => {
   const disk = diskOfMember();
   const { damage, last } = examineGroup(SECOND, 30, openDisk(disk));
-  assert.match(damage ?? '', /the log ends at entry 20, the database at 30/);
+  assert.match(damage ?? '', /the log ends at entry 20, but the database is at entry 30/);
   assert.equal(last.index, 30);
   disk.kill();
   await recover(disk, 30);

@@ -14,9 +14,9 @@ import { endOf } from './sleep.ts';
 /** The state of a group as found on a node's disk. */
 export interface KeptGroup {
   readonly group: GroupId;
-  /** Its last entry; index 0 when there is none. */
+  /** The position of the group's last log entry; index 0 if there is none. */
   readonly last: Position;
-  /** Why entries up to the last one may be missing as well; null when none can be. */
+  /** Why the log may have lost entries; null if it is known to be complete. */
   readonly damage: string | null;
   /** The state is incomplete, and only another node could complete it. */
   readonly isUnusable: boolean;
@@ -38,7 +38,9 @@ export function examineGroup(
     damage:
       lost ??
       log?.recovering ??
-      (isLogShort ? `the log ends at entry ${end.index}, the database at ${applied}` : null),
+      (isLogShort
+        ? `the log ends at entry ${end.index}, but the database is at entry ${applied}`
+        : null),
     isUnusable: lost !== null,
   };
 }
@@ -79,7 +81,7 @@ function memberOf(storage: NodeStorage): Member {
   const members = membersIn(storage.restored(CLUSTER_GROUP));
   const known = members.find((member) => member.incarnation === incarnation);
   const self = known ?? { id, incarnation, peerAddress: '', clientAddress: '', ...PLAIN_ROLE };
-  // A witness keeps logs only. As the only member it must have data, made from the complete logs.
+  // A witness stores only logs. As the only member it must build the databases from those logs.
   return self.role === 'witness' ? { ...self, role: 'voter' } : self;
 }
 

@@ -19,7 +19,7 @@ function pair(leaderOfB: NodeId) {
     const calls: Pick<Calls, 'handle' | 'call'> = {
       handle: (_group, topic, handler) => void handlers.set(`${id} ${topic}`, handler),
       call: (to, { topic, body }, done) => {
-        assert(++seen.calls < 5, 'a request goes round');
+        assert(++seen.calls < 5, 'the request is forwarded in a loop');
         handlers.get(`${to} ${topic}`)?.(id, body, (error, answer) => {
           if (error === null) done({ ok: true, body: answer });
           else done({ ok: false, code: 'refused', message: error });

@@ -115,7 +115,7 @@ export class ClusterRequests {
     const { fields, deadline, answer } = request;
     const { id } = fields;
     if (typeof id !== 'string') {
-      answer('invalid-request: Cannot remove: no node is named', NO_BYTES);
+      answer('invalid-request: Cannot remove a node: the request has no node id', NO_BYTES);
       return;
     }
     atLeader(replica, request, this.#ports, () => {

@@ -7,7 +7,7 @@ import type { Config, Member } from '../raft/config.ts';
  */
 export class Roster {
   readonly #self: Incarnation;
-  /** Data directories that a committed configuration removed. */
+  /** The data directory ids of the members whose removal is committed. */
   readonly removed: Set<Incarnation> = new Set();
   /** Whether a peer has reported that this node was removed. */
   #isRefused = false;

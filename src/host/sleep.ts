@@ -77,7 +77,7 @@ export class SleepAgreement {
   }
 }
 
-/** Whether a log has commands after an entry. */
+/** Whether the log contains commands after the given index. */
 export function hasCommands({ raft }: Replica, after: Index): boolean {
   const from = Math.max(after, raft.first - 1);
   return raft.entries(from, raft.last).some(({ kind }) => kind === 'normal');
@@ -99,7 +99,7 @@ export function sleepPosition(replica: Replica, hasMachine: boolean): Position |
   return { index: last, term };
 }
 
-/** The log of a group that falls asleep, as the journal has it. */
+/** Copies a replica's log, in the form recovered from the journal, before its group sleeps. */
 export function logOf({ raft }: Replica): RestoredGroup {
   const { term, vote, first, last, commit } = raft.status();
   const start = first - 1;
@@ -126,7 +126,12 @@ function onSettle(body: Uint8Array, { settle }: SleepHandlers, answer: Answer): 
   }
   settle(asked.group, (at) => {
     const isEqual = at?.index === asked.at.index && at.term === asked.at.term;
-    answer(isEqual ? null : 'not-ready: The group is in use, or has other entries', NO_BYTES);
+    answer(
+      isEqual
+        ? null
+        : 'not-ready: The group is in use, or its log differs from the log of the leader',
+      NO_BYTES,
+    );
   });
 }
 

@@ -108,7 +108,7 @@ class Fixture {
     return SnapshotStore.open({ disk, clock, directory: DIRECTORY });
   }
 
-  /** Another node calls; returns the error and the body of the answer. */
+  /** Simulates a request from another node. Returns the error and body of the response. */
   call(topic: number, body: Uint8Array): { error: string | null; body: Uint8Array } {
     const answers: { error: string | null; body: Uint8Array }[] = [];
     this.#handlers.get(topic)?.('b', body, (error, said) => {
@@ -188,7 +188,7 @@ test('repair() keeps asking the leader for a recent enough snapshot until one ar
   Object.assign(replica, { damaged: true, isLeader: false, leadership: { leader: null } });
   traffic.repair();
   clock.advance(600);
-  assert.equal(questions.length, 0, 'nobody leads');
+  assert.equal(questions.length, 0, 'there is no leader to ask');
   replica.leadership.leader = 'c';
   clock.advance(1000);
   assert.equal(questions.length, 2);
@@ -203,7 +203,7 @@ test('repair() keeps asking the leader for a recent enough snapshot until one ar
   clock.advance(5000);
   assert.equal(questions.length, 3);
   assert.equal(fixture.receive(MARK.index), 'installed');
-  assert.deepEqual(fixture.events, ['replaced'], 'it is not damaged any more');
+  assert.deepEqual(fixture.events, ['replaced'], 'the database is not damaged any more');
 });
 
 test('a leader serves a snapshot request only if it has applied the requested index', () => {

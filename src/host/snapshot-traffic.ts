@@ -151,7 +151,7 @@ export class SnapshotTraffic {
     const reader = new ByteReader(body);
     const index = reader.u53();
     if (reader.failed || !this.#replica.isLeader || this.#replica.applied < index) {
-      answer('not-leader: This node has no such copy', NO_BYTES);
+      answer('not-leader: This node cannot provide the requested snapshot', NO_BYTES);
       return;
     }
     this.#catchUp.start({ to: from, minimum: { index, term: 0 } });
@@ -211,14 +211,16 @@ export class SnapshotTraffic {
       const mark = outcome.ok ? this.#replica.core.markAt(outcome.index) : null;
       if (mark === null) {
         this.#store.abandon(local);
-        const reason = outcome.ok ? 'its last entry is no longer in the log' : outcome.reason;
+        const reason = outcome.ok
+          ? 'the last entry of the snapshot is no longer in the log'
+          : outcome.reason;
         this.#taken({ error: reason });
         return;
       }
       const { index, term, config } = mark;
       this.#store.finish(local, { position: { index, term }, config }, (error, snapshot) => {
         if (snapshot !== null) this.#taken({ snapshot });
-        else this.#taken({ error: error?.message ?? 'it could not be stored' });
+        else this.#taken({ error: error?.message ?? 'the snapshot could not be stored' });
       });
     });
   }

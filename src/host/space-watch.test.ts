@@ -34,7 +34,7 @@ test('SpaceWatch reports low space and its recovery once each', () => {
   assert.deepEqual([watch.low, told], [true, [true]]);
   disk.capacityBytes = 33 * MIB;
   clock.advance(1000);
-  assert.deepEqual(told, [true], 'a little more is not enough');
+  assert.deepEqual(told, [true], 'slightly more free space does not resume writes');
   disk.capacityBytes = 40 * MIB;
   clock.advance(1000);
   assert.deepEqual([watch.low, told], [false, [true, false]]);

@@ -3,7 +3,10 @@ import { QuorliteError } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
 import type { Disk } from '../storage/disk.ts';
 
-/** Check interval per free GiB, and also the minimum. Rare checks save CPU on idle nodes. */
+/**
+ * Free space is checked at this interval times the number of free GiB (at least one). Infrequent
+ * checks save CPU on idle nodes.
+ */
 const LOOK_MS = 250;
 const LOOK_MS_MAX = 5000;
 

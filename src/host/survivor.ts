@@ -132,7 +132,7 @@ function openStored(
 function nothingIn(directory: string): QuorliteError {
   return new QuorliteError(
     'configuration',
-    `Cannot recover ${directory}: it holds no cluster data. Give the data directory of a node ` +
-      'that was a member as --data; any other node can join with quorlite serve --join',
+    `Cannot recover ${directory}: it holds no cluster data. Set --data to the data directory of ` +
+      'a former cluster member. Other nodes can join with quorlite serve --join',
   );
 }

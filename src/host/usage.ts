@@ -11,7 +11,7 @@ export class Usage {
     this.#endedAt = clock.now();
   }
 
-  /** A request begins. `end` must follow. */
+  /** Records the start of a request. The caller must call `end` when the request finishes. */
   begin(): void {
     this.#count++;
   }

@@ -55,7 +55,7 @@ test('two data nodes and a witness survive the loss of one data node, but not of
   for (let round = 0; round < 20; round++) {
     const deadline = cluster.clock.now() + 500;
     witness.read(deadline, ({ kind }) => outcomes.push(kind));
-    const run = (): never => assert.fail('it executes');
+    const run = (): never => assert.fail('a witness must not execute commands');
     witness.propose({ run, deadline, done: ({ kind }) => outcomes.push(kind) });
     cluster.clock.advance(1000);
   }
@@ -147,7 +147,7 @@ test('a witness starts again with its log, and wakes a group that sleeps', () =>
     witness.host.groups.wake(SECOND);
     const since = cluster.clock.now();
     assert.equal(cluster.leaderOf(SECOND).count(SECOND, 'x'), String(round));
-    assert.ok(cluster.clock.now() - since < 500, 'its client need not wait for an election');
+    assert.ok(cluster.clock.now() - since < 500, 'a client need not wait for an election');
     cluster.until(() => cluster.all().every(({ replicas }) => !replicas.has(SECOND)));
   }
 });

@@ -47,8 +47,9 @@ export function checkSettings(settings: NodeSettings, names: OptionNames, isTrus
     }
     if (isOpen && settings.auth !== null) {
       throw wrong(
-        `Cannot use ${names.auth} alone: other programs on this machine could join as a node and ` +
-          `read everything; give all nodes the same ${names.clusterSecret}`,
+        `Cannot use ${names.auth} without a cluster secret: other programs on this machine ` +
+          'could join as a node and read everything; ' +
+          `give all nodes the same ${names.clusterSecret}`,
       );
     }
   }
@@ -72,8 +73,8 @@ function checkServer(server: GrpcSettings, { auth }: NodeSettings, names: Option
   if (isLoopback(server.listen) || knows || server.allowAnonymous) return;
   throw wrong(
     `Cannot listen for clients on ${server.listen}: any client could read and change ` +
-      `everything. Give a file with users as ${names.auth}, or say with ` +
-      `${names.allowAnonymous} that something else protects the node, such as a firewall`,
+      `everything. Set ${names.auth} to a file with users, or set ` +
+      `${names.allowAnonymous} if something else protects the node, such as a firewall`,
   );
 }
 
@@ -81,7 +82,7 @@ function needVerifyClient(tls: ServerTlsSettings | null, name: string): void {
   if (tls === null || tls.verifyCommonName === null || tls.verifyClient) return;
   throw wrong(
     `Cannot verify the common name ${tls.verifyCommonName}: client certificates are off; ` +
-      `give ${name}, too`,
+      `also set ${name}`,
   );
 }
 
@@ -89,7 +90,7 @@ function needAdvertise(listen: Address, advertise: Address | null, name: string)
   if (!isWildcard(listen) || advertise !== null) return;
   throw wrong(
     `Cannot advertise the wildcard address ${listen}: ` +
-      `give a reachable address of this machine as ${name}`,
+      `set ${name} to a reachable address of this machine`,
   );
 }
 

@@ -44,12 +44,12 @@ export interface OpenOptions extends Partial<Defaults> {
     readonly mode: DiscoveryMode;
     /** The name of the cluster in the service. */
     readonly key: string;
-    /** A JSON object, or a file with one. */
+    /** The settings of the discovery service: a JSON object, or the path of a JSON file. */
     readonly config?: string;
   };
   /**
-   * A replica only reads; a standby votes in the place of a voter that is lost; a witness votes and
-   * has no data. Default voter.
+   * The node's role; `voter` by default. A replica only serves reads, a standby takes over the vote
+   * of an unreachable voter, and a witness votes but stores no data.
    */
   readonly role?: Role;
   /** The node's failure domain, such as a rack. Standbys are promoted to spread votes by zone. */
@@ -57,8 +57,8 @@ export interface OpenOptions extends Partial<Defaults> {
   /** The secret shared by all nodes. Required when they are on different machines. */
   readonly secret?: string;
   /**
-   * Certificates for connections between nodes; all nodes have them, or none. Missing: connections
-   * are not encrypted. See docs/tls.md.
+   * Certificates for connections between nodes. Set them on all nodes or on none. If omitted,
+   * connections are not encrypted. See docs/tls.md.
    */
   readonly tls?: TlsOptions<PeerTlsSettings>;
   /**

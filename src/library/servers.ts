@@ -37,12 +37,12 @@ export type GrpcSettings = Omit<HttpSettings, 'allowOrigin' | 'writeQueue'>;
 
 /** The servers of a node for its clients: none, HTTP, gRPC or both. */
 export interface Servers {
-  /** Null without HTTP. */
+  /** The URL of the HTTP server; null if it is off. */
   readonly httpUrl: string | null;
   /** The advertised HTTP and gRPC addresses. Each is empty if its server is off. */
   readonly clientAddress: Address;
   readonly grpcAddress: Address;
-  /** Refuses new requests, and waits at most `graceMs` for the others. */
+  /** Rejects new requests, and waits at most `graceMs` for running requests to finish. */
   stop(graceMs: number): Promise<void>;
 }
 

@@ -10,13 +10,16 @@ import { loadService } from '../grpc/proto.ts';
 import { type ClientCommandResponse, RAFT_SERVICE } from '../serve/grpc/resqlite.ts';
 import { KEY_METADATA, MEMBERS_METADATA } from './protocol.ts';
 
-/** The pauses between five rounds over all known nodes; together longer than an election. */
+/** The pauses between five attempts on all known nodes. In total they outlast an election. */
 const PAUSES_MS = [100, 400, 1500, 3000];
 const CONNECT_MS = 2000;
-/** Longer than a node waits for a majority. */
+/** Timeout of one call. It is longer than the server's timeout for reaching a majority. */
 const CALL_MS = 12_000;
 
-/** A shared connection would keep its backoff. Malformed UTF-8 triples the size of a result. */
+/**
+ * gRPC channel options. Connections are not shared, because a shared one keeps its reconnect delay.
+ * The size limit allows for malformed UTF-8, which triples the size of a result.
+ */
 const CHANNEL = { 'grpc.use_local_subchannel_pool': 1, 'grpc.max_receive_message_length': 2 ** 23 };
 
 const RETRIED = new Set([status.FAILED_PRECONDITION, status.UNAVAILABLE, status.UNKNOWN]);
@@ -37,7 +40,7 @@ export class ResqliteClient {
   }
 
   /**
-   * Resolves with the rows as text. All attempts have the same key.
+   * Sends a request and resolves with the rows as text. Retries reuse the idempotency key.
    *
    * @throws {QuorliteError} `sql`, `no-leader`, or `unknown-outcome` when it may have been applied
    */
@@ -107,7 +110,7 @@ export class ResqliteClient {
     return await promise;
   }
 
-  /** Connects before anything is sent: after a failure here, the outcome is known. */
+  /** Connects before sending, so that a connection failure means the command was not executed. */
   async #connect(address: Address): Promise<Client | null> {
     if (this.#current?.address !== address) this.close();
     this.#current ??= {

@@ -23,7 +23,8 @@ export class MachineWithFunctions extends StatementMachine {
       const unsafe = all.find(({ isDeterministic }) => !isDeterministic);
       if (unsafe)
         throw refused(unsafe.name, 'every node calls it, so it needs `deterministic: true`');
-      // A function that SQLite rejects must stop the start, not the first command.
+      // Register the functions now, so that an invalid one fails at startup, not at the first
+      // command.
       new StatementMachine(all).query('');
     });
     return new MachineWithFunctions(functions, readFileSync(file));
@@ -41,7 +42,9 @@ export class MachineWithFunctions extends StatementMachine {
 
   override apply(command: Uint8Array, context: CommandContext): Uint8Array {
     if (!equalBytes(command.subarray(0, FINGERPRINT_BYTES), this.#fingerprint)) {
-      const reason = 'its leader had other functions. Start all nodes with the same -functions';
+      const reason =
+        'the leader that wrote it had different SQL functions. Start all ' +
+        'nodes with the same -functions';
       throw new QuorliteError('configuration', `Cannot apply entry ${context.index}: ${reason}`);
     }
     return super.apply(command.subarray(FINGERPRINT_BYTES), context);

@@ -21,7 +21,7 @@ export type Outcome = { readonly rows: string[][] } | { readonly error: string }
 // Limits count steps and bytes, never time, so a command fails at the same point on every node.
 const STEPS_MAX = 20_000_000;
 const TEXT_BYTES_MAX = 2 ** 21;
-/** 256 MiB of working memory, and a database of that size. */
+/** Limits SQLite's working memory and the database size to 256 MiB each. */
 const LIMITS = 'PRAGMA hard_heap_limit = 268435456; PRAGMA max_page_count = 32768';
 
 const SQLITE = { ok: 0, deny: 1, ignore: 2, pragma: 19, read: 20, attach: 24, limitLength: 0 };
@@ -31,7 +31,7 @@ const FILE = 'main.db';
 export class StatementMachine implements StateMachine {
   readonly #files = new MemoryFiles();
   readonly #sqlite: Sqlite;
-  /** Null outside of a command. */
+  /** The context of the command being executed; null between commands. */
   #context: CommandContext | null = null;
   #lastRowid = 0n;
   #foreignKeys = 0;

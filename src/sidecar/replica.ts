@@ -46,7 +46,7 @@ export class FileReplica {
    * because the file may then need those rows again.
    */
   sender: number = newSender();
-  /** Another connection has changed the schema. Restoring a backup into the file does that too. */
+  /** Set when another connection changed the schema, which may mean that it restored a backup. */
   mayBeRestored = false;
   readonly #patterns: TablePatterns;
   #tracked: readonly Tracked[] = [];

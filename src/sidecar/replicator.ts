@@ -225,7 +225,7 @@ export class Replicator {
           Object.assign(tracked, { hasOwnRows: false, needsResend: false, missingRows: 'none' });
         saveTracked(this.#file, tracked);
       });
-      // The next comparison of the schemas stops the table.
+      // The next schema comparison stops the replication of this table.
       if (tracked.missingRows === 'found') this.#mayLackRevisions = true;
       if (!isDone || !this.isReady) return true;
     }
@@ -241,7 +241,7 @@ export class Replicator {
   /** Resolves rows that violate a constraint, once the file has caught up with all shards. */
   async resolve(): Promise<boolean> {
     const file = this.#file;
-    // An index that other nodes do not have must not delete their rows.
+    // Skip tables with a unique index that other nodes lack: it must not delete their valid rows.
     const isDecidable = `slot NOT IN (${this.replica.disputed.join()})`;
     if (
       !this.isReady ||

@@ -44,7 +44,7 @@ export function requestResume(file: AppFile, name: string, keep: Keep): Promise<
     const found = stopped.find(({ object }) => foldName(object.name) === foldName(name));
     const others = stopped.map(({ object }) => object.name).join(', ') || 'nothing';
     if (found === undefined)
-      throw refusal(name, `it is not stopped. Stopped in this file: ${others}`);
+      throw refusal(name, `its replication is not stopped. Stopped in this file: ${others}`);
     file.set('resume', { ...file.get('resume'), [found.slot]: keep });
     return found.slot;
   });

@@ -85,7 +85,7 @@ export class Sidecar {
     gauge('failing', '1 while sending or applying fails.', Number(status.error !== ''));
     gauge(
       'stopped',
-      'Tables and other objects that are stopped.',
+      'Tables and other objects whose replication is stopped.',
       Object.keys(status.stopped).length,
     );
     gauge('conflicts', 'Rows in the table of conflicts.', status.conflicts);
@@ -132,7 +132,7 @@ export class Sidecar {
         pauseMs = BALANCE_MS;
       } catch (error) {
         pauseMs = Math.min(1.5 * pauseMs, BALANCE_MS_MAX);
-        this.#logger.debug?.('Cannot spread the leaders yet', { reason: messageOf(error) });
+        this.#logger.debug?.('Cannot balance the shard leaders yet', { reason: messageOf(error) });
       }
       await delay(pauseMs, null, { signal }).catch(() => {});
     }
@@ -167,7 +167,7 @@ function noticesOf(status: SidecarStatus, path: string): ReadonlySet<string> {
   if (status.conflicts > 0)
     notices.add(`Some rows were not kept or not replicated: see the table ${CONFLICTS}`);
   if (status.delay_ms < -SKEW_MS_MAX)
-    notices.add('Rows arrive with times in the future: check the clocks of all machines');
+    notices.add('Rows arrive with timestamps in the future: check the clocks of all machines');
   return notices;
 }
 

@@ -76,5 +76,5 @@ function whyLocal({ object, columns, stopped }: Tracked): string | null {
   if (stopped !== null) return null;
   if (object.kind === 'virtual') return 'it is a virtual table. Triggers can fill it on each node';
   if (object.kind !== 'table' || keyColumns(columns).length > 0) return null;
-  return 'it has no primary key. Create it again with one';
+  return 'it has no primary key. Re-create the table with a primary key';
 }

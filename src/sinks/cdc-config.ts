@@ -42,7 +42,7 @@ export function readCdcConfig(given: string, environment: Environment): Partial<
   return sink;
 }
 
-/** The defaults of rqlite. */
+/** The default sink settings of rqlite. */
 const USUAL = {
   envelope: 'rqlite',
   batchSize: 10,

@@ -115,7 +115,7 @@ describe('a database on a chain', () => {
     await assert.rejects(set({ order: ['n9'] }), /no node "n9".*"n1"/);
     await assert.rejects(set({ order: ['n1', 'n1'] }), /different names/);
     await assert.rejects(set({ zones: ['mars:2'] }), /no zone "mars"/);
-    await assert.rejects(set({ restartEpoch: 99 }), /is in epoch \d+, not 99/);
+    await assert.rejects(set({ restartEpoch: 99 }), /current epoch is \d+, not 99/);
     await assert.rejects(servedBy(database, { minIndex: 999, timeoutMs: 50 }), /not 999/);
     await assert.rejects(database.transferLeadership('n2', MS), /set its order/);
   });

@@ -51,7 +51,7 @@ test('databases: renaming keeps the data, and dropping removes it on all nodes',
   await cluster.node(2).databases.drop('new', 5000);
   const unknown = {
     code: 'unknown-database',
-    message: 'there is no database "new"; there is main',
+    message: 'there is no database "new"; existing databases: main',
   };
   await assert.rejects(cluster.node(2).databases.find('new'), unknown);
   await assert.rejects(rows(renamed, 'SELECT x FROM t'), { code: 'unknown-database' });

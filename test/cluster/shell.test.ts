@@ -141,7 +141,7 @@ test('quorlite database creates, lists, renames, forks and drops databases', asy
 test('load accepts a backup or SQL, and --db selects the database', async () => {
   const sql = 'CREATE TABLE loaded AS SELECT 7 AS x;\n';
   const { stderr: unknown } = await command(['load', '--db', 'loaded'], sql);
-  assert.match(unknown, /there is no database "loaded"; there is main\n$/);
+  assert.match(unknown, /there is no database "loaded"; existing databases: main\n$/);
   assert.equal((await command(['load', '--db', 'loaded', '--create'], sql)).stderr, '');
   const saved = join(directory, 'loaded.db');
   assert.equal((await command(['backup', '--db', 'loaded', saved])).code, 0);
@@ -175,7 +175,7 @@ test('the shell switches databases and loads files into the current one', async 
   assert.equal(stdout, 'main\nshop\nDatabase restored successfully.\nname\ntea\n');
   assert.equal(code, 0);
   const { stderr } = await shell([], '.use store\n');
-  assert.match(stderr, /there is no database "store"; there is main, shop\n$/);
+  assert.match(stderr, /there is no database "store"; existing databases: main, shop\n$/);
   await command(['database', 'drop', 'shop', '--yes']);
 });
 

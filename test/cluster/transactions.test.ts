@@ -99,7 +99,7 @@ test('an abandoned transaction blocks writers until it times out with an error',
     async () => {
       for (;;) await session.run('INSERT INTO t (b) VALUES (3)');
     },
-    { code: 'transaction-ended', message: /900 ms, which is the limit/ },
+    { code: 'transaction-ended', message: /900 ms, the time limit/ },
   );
   assert.deepEqual(await rows(leader, 'SELECT b FROM t'), [[2]]);
 });
@@ -113,12 +113,12 @@ test('a transaction handle is valid for one request, and a forged one is rejecte
   await session.run('INSERT INTO t (b) VALUES (1)');
   const twice = new Session(followers[0] ?? leader);
   for (const [tried, message] of [
-    [name, /name was already used/],
+    [name, /token was already used/],
     [`${name}x`, /cannot be reached/],
-    [name?.replace('.1@', '.9@') ?? null, /name was already used/],
-    [`wA.1@${name?.split('@')[1]}`, /does not know it/],
-    ['', /does not know it/],
-    ['wA.1', /does not know it/],
+    [name?.replace('.1@', '.9@') ?? null, /token was already used/],
+    [`wA.1@${name?.split('@')[1]}`, /unknown to this node/],
+    ['', /unknown to this node/],
+    ['wA.1', /unknown to this node/],
   ] as const) {
     twice.name = tried;
     await assert.rejects(twice.run('COMMIT'), { code: 'transaction-ended', message });

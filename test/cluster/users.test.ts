@@ -115,7 +115,7 @@ test('a user who may not list databases cannot learn their names', async () => {
     const old = await ask('ann:a', 'GET /db/query?q=SELECT+1&db=old');
     assert.equal(old.text, 'there is no database "old"\n');
     const all = await ask('root:r', 'GET /db/query?q=SELECT+1&db=old');
-    assert.equal(all.text, 'there is no database "old"; there is main, payroll\n');
+    assert.equal(all.text, 'there is no database "old"; existing databases: main, payroll\n');
     const [unknown, known] = [await openStream(base, 'nope'), await openStream(base, 'payroll')];
     assert.equal(unknown, known.replace('payroll', 'nope'));
     assert.match(unknown, /UNAUTHORIZED/);
@@ -361,7 +361,7 @@ test('quorlite user: invalid changes are rejected and have no effect', async () 
   assert.match(await user('list'), /^1 .*needs a user with the permission users/);
   assert.match(await user('list --user root'), /^1 .*password of root without a terminal: write/);
   const root = '--user root:r:t';
-  assert.match(await user(`add root ${root}`, 'other'), /^1 .*there is a user root already/);
+  assert.match(await user(`add root ${root}`, 'other'), /^1 .*the user root already exists/);
   assert.match(await user(`set root --allow none ${root}`), /^1 .*no administrator would remain/);
   assert.match(await user(`remove app ${root}`), /^1 .*there is no user app/);
 });

@@ -51,7 +51,7 @@ function testValues(kv: (at: number) => KeyValue): void {
     assert.equal(await kv(0).decrement('n', 5), -5);
     assert.equal(await kv(2).increment('n', 2 ** 53 - 1), 2 ** 53 - 6);
     assert.equal(await kv(1).increment('n', 5), 2 ** 53 - 1);
-    await assert.rejects(kv(0).increment('n'), /Cannot count/);
+    await assert.rejects(kv(0).increment('n'), /Cannot increment/);
     await assert.rejects(kv(0).increment('n', 0.5), /must be an integer/);
     for (const text of [
       '',
@@ -64,14 +64,14 @@ function testValues(kv: (at: number) => KeyValue): void {
       `${-(2 ** 53)}`,
     ]) {
       const version = await kv(0).write('n', text);
-      await assert.rejects(kv(2).increment('n'), /Cannot count/, text);
+      await assert.rejects(kv(2).increment('n'), /Cannot increment/, text);
       assert.equal(shown(await kv(1).read('n')), `${version}:${text}`);
     }
   });
 
   test('keys and values have size limits, and a listing continues after a full page', async () => {
     for (const key of ['', 'a\0', '\uD800', 'k'.repeat(1025)]) {
-      await assert.rejects(kv(0).write(key, 'x'), /a key is a text/);
+      await assert.rejects(kv(0).write(key, 'x'), /a key must be a string/);
     }
     const keys = ['{l}'.padEnd(1024, 'k'), '{l}\uFFFD', '{l}😀'] as const;
     for (const key of keys) await kv(0).write(key, new Uint8Array(key === keys[0] ? 2 ** 20 : 1));
@@ -97,7 +97,7 @@ function testConcurrency(kv: (at: number) => KeyValue): void {
     assert.deepEqual(result.items.map(shown), ['2:xx', '0:null']);
     assert.equal(await kv(1).transact(sets), null);
     const write = [add, { kind: 'increment', key: '{t}a', by: 1 }] as const;
-    await assert.rejects(kv(0).transact({ write }), /Cannot count/);
+    await assert.rejects(kv(0).transact({ write }), /Cannot increment/);
     assert.equal(await kv(0).append('{t}a', 'y'), 3);
     assert.equal(shown(await kv(0).read('{t}a')), '3:xxy');
   });

@@ -64,7 +64,7 @@ const CALLS: Readonly<Record<string, (db: Quorlite, folder: string) => Promise<v
     await db.databases.drop('new');
     const names = (await db.databases.list()).map(({ name }) => name);
     assert.deepEqual(names, ['copy', 'main']);
-    const message = 'there is no database "new"; there is copy, main';
+    const message = 'there is no database "new"; existing databases: copy, main';
     const unknown = { code: 'unknown-database', message };
     await assert.rejects(db.database('new').query`SELECT 1`, unknown);
     await assert.rejects(db.databases.drop('new'), unknown);
@@ -119,7 +119,7 @@ const CALLS: Readonly<Record<string, (db: Quorlite, folder: string) => Promise<v
     await db.databases.configure('small', { statementTimeoutMs: 10 });
     await db.databases.load('small', file);
     await db.databases.configure('small', { maxBytes: 100_000 });
-    const error = { code: 'too-large', message: /may have 100000 bytes at most/ };
+    const error = { code: 'too-large', message: /exceeds the limit of 100000 bytes/ };
     await assert.rejects(db.databases.load('small', file), error);
     assert.equal((await db.database('small').get`SELECT max(rowid) m FROM large`)?.['m'], 200_000);
   },

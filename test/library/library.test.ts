@@ -175,7 +175,7 @@ test('open() names the missing options in its errors', async () => {
   const refused = (options: object, message: RegExp): Promise<void> =>
     assert.rejects(open({ ...folder, ...options }), { code: 'configuration', message });
   await refused({ peers: ['10.0.0.1:4002'] }, /set the listen option$/);
-  await refused({ listen: '0.0.0.0:0', secret: 'x' }, /as advertise$/);
+  await refused({ listen: '0.0.0.0:0', secret: 'x' }, /set advertise to a reachable/);
   await refused({ listen: '10.0.0.1:4002' }, /the same secret$/);
   await refused({ heartbeatIntervalMs: 900 }, /at most half of electionTimeoutMs/);
 });

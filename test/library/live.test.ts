@@ -71,7 +71,7 @@ test('live() reports changes to a result, in-process and over HTTP', async () =>
     'CREATE TABLE counted (id INTEGER PRIMARY KEY AUTOINCREMENT)',
   ]);
   for (const from of ['found', 'docs_content', 'sqlite_sequence', 'other; SELECT * FROM city'])
-    await assert.rejects(follow(db, `SELECT * FROM ${from}`).ended, { message: /Cannot follow/ });
+    await assert.rejects(follow(db, `SELECT * FROM ${from}`).ended, { message: /live query/ });
   const named = follow(db, "SELECT value AS docs FROM json_each('[1]');");
   assert.deepEqual((await named.next()).added, [{ docs: 1 }]);
   named.end();

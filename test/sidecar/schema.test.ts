@@ -105,7 +105,7 @@ for (const keep of ['cluster', 'local'] as const) {
       world.write(a, `DROP TABLE t; ${TABLE} INSERT INTO t VALUES (${id}, 'new')`);
       await world.settle();
       assert.deepEqual(b.rows('SELECT id FROM t').flat(), before);
-      assert.match(a.status.stopped['t'] ?? '', /lacks rows/);
+      assert.match(a.status.stopped['t'] ?? '', /rows have disappeared/);
       await resume(a, keep);
       await world.converge();
       assert.deepEqual(
@@ -157,7 +157,7 @@ test('a migration that cannot be replayed stops its table until it is copied', a
   await resume(b, 'cluster');
   await world.converge();
   assert.equal(String(b.rows('SELECT v, w FROM t')), 'z,10,b,20');
-  await assert.rejects(resume(b, 'local'), /it is not stopped/);
+  await assert.rejects(resume(b, 'local'), /replication is not stopped/);
 });
 
 test('a table without a primary key stays local until it gets one', async () => {

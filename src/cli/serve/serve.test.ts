@@ -31,8 +31,8 @@ test('serve accepts the defaults and a complete cluster configuration', () => {
 });
 
 test('serve requires an address that others can reach', () => {
-  refuses({ http: '0.0.0.0:4001' }, /as --http-advertise$/);
-  refuses({ peer: '[::]:4002', clusterSecret: 'x' }, /as --peer-advertise$/);
+  refuses({ http: '0.0.0.0:4001' }, /set --http-advertise to a reachable/);
+  refuses({ peer: '[::]:4002', clusterSecret: 'x' }, /set --peer-advertise to a reachable/);
 });
 
 test('serve requires a secret when the peer address is not loopback', () => {
@@ -40,7 +40,10 @@ test('serve requires a secret when the peer address is not loopback', () => {
 });
 
 test('serve requires a secret when there are users', () => {
-  refuses({ auth: 'users.json' }, /Cannot use --auth alone: .* same --cluster-secret$/);
+  refuses(
+    { auth: 'users.json' },
+    /Cannot use --auth without a cluster secret: .* same --cluster-secret$/,
+  );
   check({ auth: 'users.json', clusterSecret: 'x' });
 });
 
@@ -54,7 +57,7 @@ test('serve rejects incomplete TLS options', () => {
   refuses({ httpCert: 'a.crt' }, /both a certificate and its key, --http-cert and --http-key$/);
   refuses({ peerVerifyName: 'a' }, /both a certificate and its key, --peer-cert and --peer-key$/);
   const http = { httpCert: 'a.crt', httpKey: 'a.key', httpVerifyCommonName: 'app' };
-  refuses(http, /common name app: client certificates are off; give --http-verify-client, too$/);
+  refuses(http, /common name app: client certificates are off; also set --http-verify-client$/);
   check({ ...http, httpVerifyClient: 'true' });
 });
 
@@ -67,7 +70,10 @@ test('serve requires --join with --bootstrap-expect', () => {
 });
 
 test('serve requires users when remote clients can connect', () => {
-  refuses({ http: '10.0.0.1:4001' }, /users as --auth, or say with --allow-anonymous that/);
+  refuses(
+    { http: '10.0.0.1:4001' },
+    /Set --auth to a file with users, or set --allow-anonymous if/,
+  );
   check({ http: '10.0.0.1:4001', allowAnonymous: 'true' });
 });
 

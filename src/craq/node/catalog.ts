@@ -9,7 +9,7 @@ import type { Replica } from '../../replica/replica.ts';
 import { decodeJson, encodeJson } from '../formats.ts';
 import { ATTEMPT_MS } from './protocol.ts';
 
-/** All nodes are members. As in go-craq, the last one still takes writes. */
+/** Every node is a chain member. As in go-craq, a single remaining node still accepts writes. */
 const POLICY = { ...DEFAULT_POLICY, minimum: 1 };
 
 /** Whether a process is a coordinator, and so has no objects. */
@@ -17,7 +17,10 @@ export function isCoordinator({ role }: { readonly role: string }): boolean {
   return role === 'voter';
 }
 
-/** The catalog of a cluster with one chain: its layout. Coordinators vote on it, nodes copy it. */
+/**
+ * The catalog of a cluster with one chain. It stores only the chain's layout. Coordinators are its
+ * voting members; the other nodes only replicate it.
+ */
 export class Catalog implements StateMachine {
   layout: Layout | null = null;
   #isClosed = false;

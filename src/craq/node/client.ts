@@ -153,7 +153,7 @@ class Connection {
       session.destroy();
       const isUnknown = !stream.pending && ['transact', 'remove'].includes(request.kind);
       const reason = signal.aborted ? 'timed out' : messageOf((cause as Error).cause ?? cause);
-      const remedy = 'Check that it runs and was not removed';
+      const remedy = 'Check that the node is running and was not removed';
       const text = `Cannot reach ${this.#address}: ${reason}. ${remedy}`;
       throw new QuorliteError(isUnknown ? 'unknown-outcome' : 'unavailable', text, { cause });
     }
@@ -164,7 +164,7 @@ class Connection {
     if (this.#session?.closed === false && !this.#session.destroyed) return this.#session;
     const limits = { maxSessionMemory: 256, peerMaxConcurrentStreams: 1 };
     const session = connect(`http://${this.#address}`, limits, () => (this.#hasConnected = true));
-    // Each open stream gets the error, too.
+    // Ignore session errors here: each open stream receives the same error.
     this.#session = session.on('error', () => session.destroy());
     return session;
   }

@@ -6,19 +6,19 @@ import { decodeJson } from '../formats.ts';
 import { VALUE_BYTES_MAX } from '../operations.ts';
 import { PATH, type Request } from './protocol.ts';
 
-/** Base64 and the keys make a request larger than its values. */
+/** Maximum request size. Base64 encoding and keys make a request larger than its values. */
 const BODY_BYTES_MAX = 2 * VALUE_BYTES_MAX;
 
-/** Open requests of one connection, and of all. Each can hold a value in memory. */
+/** Limits on open requests, per connection and in total. Each can hold a value in memory. */
 const STREAMS_MAX = 64;
 const REQUESTS_MAX = 512;
 
-/** A client has this long to send a request and to take the reply. */
+/** Time limit for a client to send its request and read the response. */
 const REQUEST_MS = 30_000;
 
 type Answer = (request: Request) => Promise<Uint8Array>;
 
-/** The server for clients. `answer` gets requests that are not checked yet. */
+/** Creates the server for clients. The `answer` callback must validate each request. */
 export function serveClients(answer: Answer): Http2Clients {
   const server = createServer({
     maxSessionMemory: 4 * STREAMS_MAX,
@@ -37,7 +37,7 @@ export function serveClients(answer: Answer): Http2Clients {
       clearTimeout(timer);
       requests--;
     });
-    if (++requests > REQUESTS_MAX) reply(stream, 'overloaded: Cannot take more requests now');
+    if (++requests > REQUESTS_MAX) reply(stream, 'overloaded: Cannot accept more requests now');
     else if (headers[':path'] === PATH) void serve(stream, answer);
     else reply(stream, `wrong-version: Cannot serve this path: use ${PATH}`);
   });
@@ -56,7 +56,10 @@ async function serve(stream: ServerHttp2Stream, answer: Answer): Promise<void> {
     }) as AsyncIterable<Buffer>) {
       bytes += piece.length;
       if (bytes > BODY_BYTES_MAX)
-        throw new QuorliteError('too-large', `Cannot take more than ${BODY_BYTES_MAX} bytes`);
+        throw new QuorliteError(
+          'too-large',
+          `Cannot accept a request of more than ${BODY_BYTES_MAX} bytes`,
+        );
       pieces.push(piece);
     }
     reply(stream, await answer(decodeJson(Buffer.concat(pieces)) as Request));

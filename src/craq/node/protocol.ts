@@ -4,7 +4,7 @@ import { type ErrorCode, QuorliteError } from '../../base/errors.ts';
 import type { Consistency } from '../key-value.ts';
 import type { Sets } from '../operations.ts';
 
-/** Contains the version of the protocol. */
+/** The URL path of all requests. It includes the protocol version. */
 export const PATH = '/craq/1';
 
 /** The server's timeout for one attempt, after which the client retries. */
@@ -17,7 +17,7 @@ export type Request =
   | { readonly kind: 'remove'; readonly node: string }
   | { readonly kind: 'status' };
 
-/** A chain as one process knows it. */
+/** The state of the chain, as seen by one process. */
 export interface ChainStatus {
   /** Identifies the chain; null until the process has joined it. */
   readonly cluster: string | null;

@@ -26,7 +26,7 @@ export interface ServiceParts {
 /** Answers the requests of clients. Each call is one attempt. */
 export class Service {
   readonly #parts: ServiceParts;
-  /** The store has everything that was committed at this time. */
+  /** The local store contains all writes that were committed before this time. */
   #freshMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: ServiceParts) {
@@ -63,7 +63,7 @@ export class Service {
     if (typeof id !== 'string' || Number.isNaN(timeOfKey(id))) {
       throw new QuorliteError(
         'invalid-request',
-        'Cannot write: the id must be <milliseconds>-<random>',
+        'Cannot write: the request id must have the form <milliseconds>-<random>',
       );
     }
     if (node.host.config.members.length > 0 && node.host.config.members.every(isCoordinator)) {
@@ -84,7 +84,10 @@ export class Service {
     });
   }
 
-  /** Waits until the store is new enough. A bound that may be exceeded makes the read strong. */
+  /**
+   * Waits until the local store is recent enough for a read. If the store may be staler than the
+   * client allows, the read is made linearizable.
+   */
   async #catchUp(consistency: Consistency): Promise<void> {
     const { node, replica, catalog } = this.#parts;
     const { maxLag, maxStalenessMs = Infinity } = consistency;
@@ -126,7 +129,7 @@ export class Service {
     if (order.length === 1 && order[0] === id) {
       throw new QuorliteError(
         'membership',
-        `Cannot remove ${id}: only it has all objects. Add a node first`,
+        `Cannot remove ${id}: no other node has all objects. Add a node first`,
       );
     }
     const { requests } = this.#parts.node.host;

@@ -26,22 +26,22 @@ export interface CoordinatorOptions extends Pick<
 > {
   /** `host:port`, where clients and other processes reach this one. */
   readonly address: Address;
-  /** A coordinator of the chain to join. Missing: this one starts a new chain. */
+  /** A coordinator of the chain to join. If omitted, this process starts a new chain. */
   readonly coordinator?: Address | undefined;
 }
 
 /** The options of `startNode`. */
 export interface NodeOptions extends CoordinatorOptions {
   readonly coordinator: Address;
-  /** Default: `sqliteStore`. */
+  /** Opens the store for the node's objects. Default: `sqliteStore`. */
   readonly store?: OpenStore;
-  /** Default: `start`. */
+  /** When to load the objects' version numbers into memory. Default: `start`. */
   readonly versions?: VersionLoading;
 }
 
 /** A running coordinator or node. */
 export interface CraqProcess {
-  /** Resolves when it has stopped: with the reason, or with null after a clean `close`. */
+  /** Resolves when the process has stopped: with the error, or null after a clean `close`. */
   readonly stopped: Promise<Error | null>;
   /** Stops the process. A node leaves the chain first, and rejoins at its next start. */
   close(): Promise<void>;
@@ -172,14 +172,17 @@ function checkRole({ host, storage }: OpenedNode, { role, directory }: Settings)
   throw new QuorliteError('configuration', `Cannot use ${directory}: it belongs to ${owner}`);
 }
 
-/** Without this check, a node would ignore its coordinator and return to its old chain. */
+/**
+ * Checks that the data directory and the coordinator belong to the same chain. Otherwise the node
+ * would ignore its coordinator and rejoin its old chain.
+ */
 async function checkChain(
   { host }: OpenedNode,
   { coordinator, directory }: CoordinatorOptions,
 ): Promise<void> {
   if (host.cluster === null || coordinator === undefined) return;
   const client = new CraqClient({ node: coordinator, timeoutMs: ATTEMPT_MS });
-  // The coordinator may start later. The handshake then keeps different chains apart.
+  // The coordinator may not be running yet. The handshake will then detect a wrong chain.
   const { cluster } = await client.status().catch(() => host);
   client.close();
   if (cluster === host.cluster) return;

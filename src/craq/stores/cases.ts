@@ -26,7 +26,10 @@ export function storeCases(open: OpenStore): [name: string, run: () => Promise<v
 
 type Case = (member: Member, restart: () => Promise<Member>) => void | Promise<void>;
 
-/** The first nine have the names of go-craq's `storetest`. Here a dirty version is a log entry. */
+/**
+ * The test cases. The first nine are named after those in go-craq's `storetest` package. A "dirty"
+ * version in go-craq corresponds to an uncommitted log entry here.
+ */
 const CASES: Readonly<Record<string, Case>> = {
   BasicWriteCommitRead: (member) => {
     member.commit(member.append('hello', 'world'));

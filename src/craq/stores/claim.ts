@@ -8,8 +8,8 @@ const OWNER = 'owner';
 const FORMAT = 1;
 
 /**
- * Ties a store and a data directory to each other. The log of one node does not fit the objects of
- * another, and an empty store lacks what the log has dropped.
+ * Binds a store to a data directory, so that they can only be used together. One node's log does
+ * not match another node's objects, and a compacted log cannot refill an empty store.
  *
  * @throws {QuorliteError} `configuration`
  */
@@ -28,6 +28,8 @@ export function claim(store: Store, incarnation: string, { disk, directory }: St
     store.sync();
     replaceFile(disk, path, owner);
   } else if (!equalBytes(disk.readAll(path), owner) || (store.isDurable && found === null)) {
-    refuse('the node used another store before. Start it with that one, or add a new node');
+    refuse(
+      'the node used another store before. Start it with its previous store, or add a new node',
+    );
   }
 }

@@ -6,7 +6,7 @@ import { checksum } from '../../storage/crc.ts';
 import type { Disk } from '../../storage/disk.ts';
 import { replaceFile } from '../../storage/replace-file.ts';
 
-/** `QKV` and the version. */
+/** The first four bytes of the file: the letters `QKV` and the format version. */
 const TAG = 0x01_56_4b_51;
 const HEADER_BYTES = 12;
 const BLOCK_BYTES = 1024 * 1024;
@@ -53,7 +53,7 @@ export function* readCopy(disk: Disk, path: string): Generator<Map<string, Uint8
   }
 }
 
-/** An empty block marks the end. */
+/** Groups records into blocks. An empty block marks the end of the file. */
 function* blocksOf(records: Records): Generator<Uint8Array> {
   const body = new ByteWriter();
   const seal = (): Uint8Array => {

@@ -3,7 +3,10 @@ import type * as Lmdb from 'lmdb' with { 'resolution-mode': 'require' };
 import { QuorliteError } from '../../base/errors.ts';
 import type { Store } from './store.ts';
 
-/** Not a literal in `import()`: only the package's CommonJS declarations compile. */
+/**
+ * The package name is passed to `import()` as a variable, so that TypeScript does not load the
+ * package's ES module declarations, which do not compile.
+ */
 const PACKAGE = 'lmdb';
 
 /**
@@ -36,7 +39,7 @@ export async function lmdbStore(directory: string): Promise<Store> {
         }
       });
     },
-    // Each commit syncs. Without that, a power loss could corrupt the file.
+    // Nothing to do: LMDB syncs every commit, or a power loss could corrupt its file.
     sync: () => {},
     close: () => db.close(),
   };

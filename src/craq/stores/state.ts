@@ -19,14 +19,14 @@ const REPLY = 'd/r/';
 const QUEUE = 'd/q/';
 const POSITION = 'position';
 
-/** Limits the stored replies. A change of these two numbers is a change of the format. */
+/** Size limit of the stored replies. This limit and `OVERHEAD_BYTES` are part of the format. */
 const REPLY_BYTES_MAX = 16 * 1024 * 1024;
 const OVERHEAD_BYTES = 128;
 
 /** Maximum number of version numbers cached in memory. Others are read from the store. */
 const VERSIONS_MAX = 1_000_000;
 
-/** The replies numbered from `first` to before `next` are stored. */
+/** An empty queue of stored replies, which are numbered from `first` to `next - 1`. */
 const NO_REPLIES = { first: 0, next: 0, bytes: 0, forgottenMs: 0 };
 
 /** When a node reads the version numbers of its objects into memory. */
@@ -107,7 +107,10 @@ export class StoreState implements CommandState {
     return writeCopy(this.#options.disk, path, this.#records());
   }
 
-  /** The position is removed first and written last, so a partial copy counts as no state. */
+  /**
+   * Loads the store from a file. The log position is removed first and written last, so that a
+   * partly loaded store counts as empty.
+   */
   load(path: string): void {
     this.#clear();
     for (const batch of readCopy(this.#options.disk, path)) this.#store.write(batch);
@@ -137,7 +140,7 @@ export class StoreState implements CommandState {
     this.#store.write(new Map(keys.map((key) => [key, null])));
   }
 
-  /** Follows the rule of `KeptResults`, with the replies in the store. */
+  /** Executes a request at most once, like `KeptResults`. A repeat gets the stored reply. */
   #once({ key, command }: Request): Uint8Array | null {
     const replies = this.#replies;
     const known = this.#read(REPLY + key);

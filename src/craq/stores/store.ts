@@ -1,11 +1,11 @@
 /**
- * Where a node keeps its committed objects: an ordered map from texts to bytes. All methods but
- * `close` are synchronous. An exception stops the node. Check an implementation with `storeCases`.
+ * Where a node keeps its committed objects: an ordered map from strings to bytes. All methods but
+ * `close` are synchronous. An exception stops the node. Test an implementation with `storeCases`.
  */
 export interface Store {
   /** If false, the store opens empty and the node refills it from a file and the log. */
   readonly isDurable: boolean;
-  /** Null if the key is missing. Later calls must not change the returned bytes. */
+  /** Returns a key's value, or null. Later calls must not modify the returned bytes. */
   get(key: string): Uint8Array | null;
   /** The first `limit` keys after `after`, in the order of their UTF-8 bytes. */
   keys(after: string, limit: number): readonly string[];

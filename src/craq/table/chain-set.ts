@@ -13,13 +13,13 @@ import { type Consistency, KeyValue, type Objects, pagesOf } from '../key-value.
 import { type Committed, type Failure, type Item, keysOf, type Sets } from '../operations.ts';
 import { ChainTable } from './chain-table.ts';
 
-/** Every chain stays in memory, and every request hashes its key once per chain. */
+/** Maximum number of chains. Each stays in memory, and requests hash their key once per chain. */
 const CHAINS_MAX = 64;
 const RETRY_MS = 50;
 
 /** The options of `openKeyValue`. */
 export interface KeyValueOptions {
-  /** Creates or adds chains until there are this many. Missing: the service must exist. */
+  /** Adds chains until there are this many. If omitted, the service must already exist. */
   readonly chains?: number;
   /** The placement of the chains that this call creates. Default: that of the first chain. */
   readonly chain?: Partial<ChainPolicy>;
@@ -103,7 +103,7 @@ class ChainSet implements Objects {
     });
   }
 
-  /** The first chain learns of a new chain before the others do. */
+  /** Rereads the number of chains from the first chain, which is always updated first. */
   async refresh(): Promise<void> {
     const count = await this.#table(0).count();
     this.#count = Math.max(1, this.#count, count);
@@ -113,12 +113,12 @@ class ChainSet implements Objects {
     if (!Number.isInteger(count) || count < 1 || count > CHAINS_MAX) {
       throw new QuorliteError(
         'invalid-request',
-        `Cannot use ${count} chains: give 1 to ${CHAINS_MAX}`,
+        `Cannot use ${count} chains: the number must be from 1 to ${CHAINS_MAX}`,
       );
     }
     await this.#create(0, policy);
     await this.refresh();
-    // The newest chain may be unfinished.
+    // Start with the newest existing chain, which may not have received all its keys yet.
     for (let chain = this.#count - 1; chain < Math.max(count, this.#count); chain++) {
       if (chain >= this.#count) await this.#create(chain, policy);
       if ((await this.#table(chain).count()) === 0) await this.#fill(chain);
@@ -141,7 +141,7 @@ class ChainSet implements Objects {
     const count = chain + 1;
     for (let from = 0; from < chain; from++) {
       await this.#table(from).raiseCount(count);
-      // An interrupted move may have left old copies, which `from` does not own.
+      // Skip keys that the source chain does not own: they are left over from an interrupted move.
       const moves = (key: string): boolean =>
         chainOf(key, count) === chain && chainOf(key, chain) === from;
       for await (const items of this.#select(from, moves)) await this.#table(chain).adopt(items);

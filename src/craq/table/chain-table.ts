@@ -68,7 +68,10 @@ export class ChainTable {
     const options = { ...NUMBERS, level: 'linearizable' } as const;
     const row = await this.#db.get('SELECT format, count FROM craq_chains', [], options);
     if (row?.['format'] === FORMAT) return Number(row['count']);
-    throw new QuorliteError('wrong-version', 'Cannot use the objects: a newer version wrote them');
+    throw new QuorliteError(
+      'wrong-version',
+      'Cannot use the objects: a newer version of quorlite wrote them',
+    );
   }
 
   async raiseCount(count: number): Promise<void> {

@@ -20,7 +20,7 @@ import { decodeReports, encodeReports } from './reports.ts';
 /** Lease length as a fraction of the election timeout. Writes wait this long for a dead member. */
 const LEASE_SHARE = 0.5;
 
-/** A disk that has stored nothing for this many rounds is too slow for a chain. */
+/** A disk without progress for this many status report intervals is too slow for a chain. */
 const STALLED_ROUNDS = 2 * ROUNDS_PER_TIMEOUT;
 
 /** How often a node that stops checks whether it has left its chains. */
@@ -87,12 +87,12 @@ export class Chains {
     return Math.max(0, Math.max(wanted, layout.minimum) - present.length);
   }
 
-  /** The leader of the catalog, if this node knows one. Without one it gets no lease. */
+  /** The catalog's leader, or null if unknown. Without a leader, this node cannot get a lease. */
   get coordinator(): NodeId | null {
     return this.#cluster?.replica.leadership.leader ?? null;
   }
 
-  /** A group of any protocol was opened. */
+  /** Called when a group was opened, whether it uses Raft or chain replication. */
   onOpened(replica: Replica): void {
     const { group, core } = replica;
     if (group === CLUSTER_GROUP) {
@@ -136,12 +136,13 @@ export class Chains {
     const { topic, group, body } = packet;
     if (topic === TOPIC.chainReports) {
       const reports = decodeReports(body);
-      if (reports === null) this.#ports.transport.disconnect(from, 'Malformed report on chains');
+      if (reports === null) this.#ports.transport.disconnect(from, 'Malformed chain status report');
       else this.#coordinator?.onReports(from, reports);
       this.#coordinator?.decide();
     } else if (topic === TOPIC.chain || topic === TOPIC.chainEntries) {
       const message = decodeChainMessage(body, { from, to: this.#options.id });
-      if (message === null) this.#ports.transport.disconnect(from, 'Malformed message of a chain');
+      if (message === null)
+        this.#ports.transport.disconnect(from, 'Malformed chain replication message');
       else this.#host.onMessage(group, message);
     } else return false;
     return true;
@@ -152,7 +153,10 @@ export class Chains {
     this.#coordinator?.decide();
   }
 
-  /** Leaves the chains that can do without this node, so that they need not wait for its lease. */
+  /**
+   * Leaves each chain that has enough other members, so that the chain does not have to wait for
+   * this node's lease to expire.
+   */
   leave(done: () => void): void {
     const { clock } = this.#ports;
     if (this.#stage === 'running') this.#stage = 'leaving';

@@ -118,7 +118,7 @@ function unreachableIn(
   return order.filter(({ incarnation }, at) => {
     const before = reports.get(order[at - 1]?.incarnation ?? '');
     const own = reports.get(incarnation);
-    // A member that has restarted is silent until the next epoch.
+    // A restarted member does not respond to its predecessor until the next epoch.
     if (own === undefined || (own.epoch === epoch && own.needsEpoch)) return false;
     return before?.epoch === epoch && before.isBlocked;
   });

@@ -2,7 +2,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { Index } from '../../raft/entry.ts';
 import type { Replica } from '../../replica/replica.ts';
 
-/** How long one renewal waits for the catalog. Reads that still wait then start the next one. */
+/** Timeout of one lease renewal. If reads are still waiting afterwards, they start another one. */
 const RENEWAL_MS = 1000;
 
 /**
@@ -27,7 +27,7 @@ export class Lease {
     this.#onRenewed = onRenewed;
   }
 
-  /** Renews the lease if half of `leaseMs` is over. A node without reads renews nothing. */
+  /** Renews the lease once half of `leaseMs` has passed. Only reads trigger a renewal. */
   need(leaseMs: number): void {
     this.#neededMs = Math.max(this.#neededMs, this.#clock.now() - leaseMs / 2);
     this.#renew();

@@ -12,7 +12,7 @@ export interface ChainRecord {
   readonly maker: Incarnation | null;
 }
 
-/** The chains of a cluster, and the way to change them. */
+/** The catalog's chain records, and a function that stores new layouts. */
 export interface ChainCatalog {
   readonly records: ReadonlyMap<GroupId, ChainRecord>;
   /** The records have every change up to this entry of the catalog's log. */

@@ -5,7 +5,10 @@ import type { ChainReport } from '../../chain/report.ts';
 /** One node's status report for each of its chains. */
 export type Reports = ReadonlyMap<GroupId, ChainReport>;
 
-/** A reader refuses every other version. It skips unknown flags, and bytes at a report's end. */
+/**
+ * The format version of status reports. The decoder rejects other versions, but ignores unknown
+ * flags and extra bytes at the end of a report.
+ */
 const FORMAT = 1;
 
 /** The flags of a report. The position in this array is the bit number. */
@@ -18,7 +21,7 @@ const FLAGS = [
   'isBlocked',
 ] as const;
 
-/** The next epoch is above every reported one, and must fit the journal's four bytes. */
+/** The highest epoch accepted in a report. Later epochs must still fit in four journal bytes. */
 const EPOCH_MAX = 2 ** 31;
 
 /** Encodes the reports as a message body for the coordinator (docs/wire.md). */

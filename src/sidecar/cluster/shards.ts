@@ -1,7 +1,7 @@
 import type { HistoryPart } from '../../changes/history-files.ts';
 import type { Reply } from '../../db/request.ts';
 
-/** Every shard costs a heartbeat and a SQLite connection on each node. */
+/** Maximum number of shards. Each costs a heartbeat and a SQLite connection on every node. */
 export const SHARDS_MAX = 256;
 
 /** A request to one shard. Shards are numbered from 0 in code, and from 1 for users. */

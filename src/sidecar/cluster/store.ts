@@ -53,7 +53,7 @@ export class Store {
     return (await this.#commit(shard, [[...create, [MARK_SENDER, 0n]]])).index;
   }
 
-  /** The revisions after the first `count`. */
+  /** Returns the schema revisions after the first `count` revisions. */
   async revisionsAfter(count: number): Promise<readonly Revision[]> {
     const values = await this.#read(0, [`SELECT revision FROM ${SCHEMA} WHERE number > ?`, count]);
     return values.map((text) => decodeRevision(String(text)));

@@ -39,7 +39,9 @@ export async function showChanges(
         const { revision } = storedRow(change.after.values);
         const table =
           tables.get(revision) ??
-          tableOf(must(await revisionOf(revision), () => `There is no revision ${revision}`));
+          tableOf(
+            must(await revisionOf(revision), () => `There is no schema revision ${revision}`),
+          );
         tables.set(revision, table);
         writeChange(writer, table, change);
       }

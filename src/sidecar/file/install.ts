@@ -10,7 +10,7 @@ import { quoted } from './sql-text.ts';
 /** The first version whose node:sqlite has `defensive` and the other options that are used. */
 const NODE_MIN = '24.12';
 
-/** A transaction that fits in the cache is written to the disk once. */
+/** The size of SQLite's page cache. A transaction that fits in it is written to disk only once. */
 const CACHE_KIB = 65_536;
 
 /**
@@ -101,7 +101,7 @@ function check(file: AppFile): void {
   if (pragma('journal_mode') !== 'wal')
     throw new Error(`it is not in WAL mode. Run: sqlite3 ${file.path} 'PRAGMA journal_mode=WAL'`);
   if (pragma('encoding') !== 'UTF-8')
-    throw new Error('its texts are UTF-16. Dump it, and load the dump into a new file');
+    throw new Error('its text encoding is UTF-16. Dump it, and load the dump into a new file');
   if (isInstalled(file) && file.get('version') > FILE_VERSION)
-    throw new QuorliteError('wrong-version', 'a newer quorlite has used it. Upgrade this one');
+    throw new QuorliteError('wrong-version', 'a newer quorlite has used it. Upgrade quorlite');
 }

@@ -3,7 +3,7 @@
 /** Names of all our tables, views and triggers begin with Marmot's prefix. */
 export const PREFIX = '__marmot__';
 
-/** A file with a higher version is refused. */
+/** The format version of the sidecar's tables. A file with a higher version is rejected. */
 export const FILE_VERSION = 1;
 
 /** The change log. Triggers write it; it has as many columns `val_1`, … as the widest table. */
@@ -27,7 +27,10 @@ export const WAITING = '__marmot__waiting';
 /** Rows that could not be kept or replicated, saved for manual review. */
 export const CONFLICTS = '__marmot__conflicts';
 
-/** No AUTOINCREMENT: it adds the table sqlite_sequence, which cannot be removed. */
+/**
+ * SQL that creates the sidecar's tables. It avoids AUTOINCREMENT, which would add the table
+ * sqlite_sequence to the file permanently.
+ */
 export const CREATE_TABLES: string = `
   CREATE TABLE ${LOG} (id INTEGER PRIMARY KEY, slot, type, julian_day);
   CREATE TABLE ${STATE} (key TEXT PRIMARY KEY, value TEXT) WITHOUT ROWID;

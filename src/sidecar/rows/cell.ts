@@ -79,7 +79,7 @@ export function cellToHex(cell: Cell): string {
   return toHex(writeCell(new ByteWriter(), cell).view());
 }
 
-/** The reverse of `cellToHex`. */
+/** Decodes the output of `cellToHex`. */
 export function cellFromHex(hex: string): Cell {
   return readCell(new ByteReader(fromHex(hex)));
 }
@@ -87,7 +87,7 @@ export function cellFromHex(hex: string): Cell {
 const DIGITS = Buffer.from('0123456789ABCDEF');
 const digits = Buffer.alloc(4 * LOOP_BYTES_MAX);
 
-/** For short texts a loop is faster than a view of their bytes. */
+/** Reads bytes as hexadecimal. For short strings, a loop is faster than creating a buffer view. */
 function readHex(reader: ByteReader): string {
   const length = reader.varint();
   if (2 * length > digits.length)

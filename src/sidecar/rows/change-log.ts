@@ -24,7 +24,7 @@ export class ChangeLog {
   readonly #file: AppFile;
   /** Ids at which a transaction ends, ascending. */
   #ends: number[] = [];
-  /** All entries up to this id belong to stopped tables. */
+  /** All entries up to this id belong to tables whose replication is stopped. */
   #after = 0;
   #sizes = '0';
 

@@ -10,7 +10,7 @@ import { type Key, readRows, type Row, sizeOf, writeRow } from './row.ts';
 import type { Table } from './table.ts';
 import { compareVersions, nextTime, UNKNOWN_TIME, type Version } from './version.ts';
 
-/** A row has to fit in one request to the cluster. */
+/** Maximum size of a replicated row, which must fit in one request to the cluster. */
 const ROW_MIB_MAX = 15;
 
 /** Maximum number of rows resolved per transaction. Each takes several statements. */
@@ -20,7 +20,7 @@ const NO_VERSION: Version = { time: 0n, hash: 0 };
 
 /** Assigns versions to rows and keeps the newest, within one write transaction of the file. */
 export class Merge {
-  /** The latest time that this file has seen. */
+  /** The highest row timestamp that this file has seen. */
   clock: bigint;
   /** New versions, for the outbox. */
   readonly outgoing: Row[] = [];
@@ -45,7 +45,7 @@ export class Merge {
     else if (!isDeleted) table.report(cells, 'not replicated: its primary key is NULL');
   }
 
-  /** Stores the version of a row that the file has, and sends the row. */
+  /** Stores the version of a local row, and queues the row for sending. */
   publish(table: Table, row: Row): void {
     table.advance(row);
     if (row.time > this.clock) this.clock = row.time;
@@ -91,7 +91,7 @@ export class Merge {
         const table = tables.get(row.object);
         if (table !== undefined) this.#resolve(table, row);
         else {
-          // The table is stopped. The row will be copied again when the table is resumed.
+          // Replication of the table is stopped. The row is copied again when replication resumes.
           file.run(
             `DELETE FROM ${VERSIONS} WHERE slot = ? AND key = ? AND time = ?`,
             slot,
@@ -120,7 +120,8 @@ export class Merge {
       this.#remove(table, row, cells);
     } catch (error) {
       if (!isRefusal(error)) throw error;
-      // Mark it deleted only here: the node that changed the schema may still send a valid row.
+      // Mark the row as deleted in this file only: the node that changed the schema may still send
+      // a valid version of it.
       const sql = `UPDATE ${VERSIONS} SET deleted = 1 WHERE slot = ? AND key = ?`;
       this.#file.run(sql, table.tracked.slot, row.key);
       table.report(cells, `refused: ${messageOf(error)}`);

@@ -22,7 +22,7 @@ export interface Batch {
   readonly sender: number;
   /** When the first row was written, in milliseconds since 1970. */
   readonly createdMs: number;
-  /** No transaction of the application continues in the next batch. */
+  /** Whether this batch ends at the end of an application transaction. */
   readonly isEnd: boolean;
 }
 

@@ -21,7 +21,7 @@ export const SCAN_START: ScanPosition = { phase: 'deleted', after: null };
 
 /** The result of scanning one batch. */
 export interface Scanned {
-  /** Rows that may have to be sent; `correct` decides. */
+  /** The keys of rows that may have changed. The function `correct` rechecks and sends them. */
   readonly suspects: readonly Key[];
   /** The number of rows whose primary key is NULL. */
   readonly keyless: number;

@@ -45,7 +45,7 @@ export class Table {
     for (const sql of Object.values(this.#sql)) this.#file.prepare(sql);
   }
 
-  /** A version of a row; `cells` are null when it is deleted. */
+  /** Builds a version of a row. `cells` is null for a deleted row. */
   rowOf(key: Key, cells: readonly Cell[] | null, time: bigint): Row {
     const { object, number: revision } = this.revision;
     const data = cells === null ? null : this.codec.encode(cells);

@@ -16,7 +16,7 @@ export interface Version {
 /** The timestamp of a row that existed before the capture triggers were created. */
 export const UNKNOWN_TIME = 1n;
 
-/** An upsert with this condition keeps the winner. */
+/** The SQL condition with which an upsert keeps the newer of two row versions. */
 export const IS_NEWER = '(excluded.time, excluded.hash) > (time, hash)';
 
 /** The time of a write at `calendarMs` on a node that has seen all times up to `clock`. */
@@ -35,7 +35,7 @@ export function compareVersions(left: Version, right: Version): number {
   return left.time === right.time ? left.hash - right.hash : Number(left.time - right.time);
 }
 
-/** A hash of 47 bits: two lanes that multiply and shift. It is part of the format. */
+/** Computes a 47-bit multiply-and-shift hash. It is stored, so the algorithm must not change. */
 export function hashOf(bytes: Uint8Array): number {
   let [low, high] = [0x811c9dc5 | 0, bytes.length];
   for (let at = 0; at < bytes.length; at++) {

@@ -89,8 +89,8 @@ export function unbind(tracked: Tracked): Tracked {
 }
 
 /**
- * The revision of an index or trigger that the cluster has dropped from a table that it still has.
- * An old copy of the file must not bring it back: a unique index would delete valid rows.
+ * Returns the revision that dropped this index or trigger in the cluster, if its table still
+ * exists. An old copy of the file must not re-create it: a unique index would delete valid rows.
  */
 function droppedAs({ object }: Tracked, revisions: readonly Revision[]): Revision | undefined {
   if (object.kind !== 'index' && object.kind !== 'trigger') return undefined;

@@ -10,7 +10,7 @@ import { dropSql, type SchemaObject } from './objects.ts';
 import type { Revision } from './revision.ts';
 import type { Tracked } from './tracked.ts';
 
-/** Creates an object, unless it is a dropped one. */
+/** Creates a schema object. Does nothing if its definition says that it was dropped. */
 export function create(file: AppFile, { sql }: SchemaObject): void {
   if (sql !== null) file.run(sql);
 }

@@ -3,7 +3,7 @@ import type { AppFile } from '../file/app-file.ts';
 import { PREFIX } from '../file/layout.ts';
 import { quoted } from '../file/sql-text.ts';
 
-/** Kinds of objects, in the order in which they can be created. `pragma` is `user_version`. */
+/** The kinds of schema objects, in creation order. `pragma` stands for PRAGMA user_version. */
 export const KINDS = ['table', 'virtual', 'view', 'index', 'trigger', 'pragma'] as const;
 
 /** A part of the application's schema. */

@@ -43,7 +43,10 @@ export function needsReplacing(file: AppFile, change: LocalChange): boolean {
   return key !== '' && key !== keySignature(columnsOf(file, change));
 }
 
-/** Renames come first: they change the statements of other objects, and they free names. */
+/**
+ * Returns a change's sort rank. Renames come first, because they alter the definitions of other
+ * objects and make names available.
+ */
 function rankOf({ tracked: { object, columns }, history }: LocalChange): number {
   const latest = history.at(-1);
   if (latest !== undefined && latest.name !== object.name) return -2;

@@ -76,7 +76,7 @@ export class Reconciliation {
     return match(this.#file, this.#revisions, this.#patterns);
   }
 
-  /** Whether the file takes the cluster's definition. */
+  /** Whether the cluster's definition of an object should be applied to the file. */
   #isWanted(one: Match, stopped: ReadonlySet<string>): boolean {
     const { slot, object } = one.tracked;
     const keep = this.#resume[slot];
@@ -92,7 +92,7 @@ export class Reconciliation {
     if (failure !== undefined) return `the cluster's definition cannot be applied here: ${failure}`;
     if (!one.isChanged)
       return one.tracked.missingRows === 'found'
-        ? 'it lacks rows that no DELETE has removed, as after a rebuild'
+        ? 'rows have disappeared from it without a DELETE, for example because it was re-created'
         : null;
     if (object.sql === null) return hasData(object) ? 'it was dropped in this file' : null;
     const latest = one.history.at(-1);
@@ -146,7 +146,7 @@ export class Reconciliation {
       if (this.failures.has(slot)) stopped.add(foldName(object.name));
       if (hasData(object) || !isMissing || latest === undefined) continue;
       const failure = waitsFor(stopped, one)
-        ? 'its table is stopped'
+        ? 'replication of its table is stopped'
         : file.attempt(() => create(file, latest));
       if (failure === null) saveTracked(file, { ...one.tracked, revision: latest.number });
       else {
@@ -184,7 +184,7 @@ export class Reconciliation {
       create(file, target);
       const { kind, name, table, sql } = target;
       saveTracked(file, { ...this.#tracked(slot), object: { kind, name, table, sql } });
-      // A new table is done: the next comparison finds it equal to the cluster's.
+      // A new table needs no more work: the next comparison finds it equal to the cluster's.
       if (before.revision === 0 && !isForced) return;
     }
     this.#follow();
@@ -209,7 +209,7 @@ function byKind(a: Match, b: Match): number {
   return KINDS.indexOf(a.tracked.object.kind) - KINDS.indexOf(b.tracked.object.kind);
 }
 
-/** The names of tables that were dropped here, or that both sides have changed. */
+/** Returns the tables that were dropped in this file, or changed both here and in the cluster. */
 function stoppedTables(matches: readonly Match[]): Set<string> {
   const stopped = matches.filter(
     ({ tracked: { object }, isChanged, newer }) =>

@@ -4,9 +4,9 @@ import { KINDS, type SchemaObject } from './objects.ts';
 
 /** A column as the cluster knows it. */
 export interface SharedColumn extends Column {
-  /** Stays the same when the column is renamed, and is never used again in its table. */
+  /** The column's id. It survives a rename, and is never reused within the table. */
   readonly id: number;
-  /** Its value in rows that were written before it was added: an encoded cell, in hexadecimal. */
+  /** The column's value in rows written before it was added, as an encoded cell in hexadecimal. */
   readonly absent: string;
 }
 

@@ -31,7 +31,10 @@ export interface Tracked {
   hasOwnRows: boolean;
   /** The next scan sends every row, because the cluster is new or has other shards. */
   needsResend: boolean;
-  /** Rows that are gone without a logged delete. Other nodes delete them once confirmed. */
+  /**
+   * Whether rows have disappeared without a logged DELETE. Other nodes delete them only after the
+   * operator confirms it.
+   */
   missingRows: 'none' | 'found' | 'confirmed';
   /** Why replication of the object is stopped; null if it is not stopped. */
   stopped: string | null;

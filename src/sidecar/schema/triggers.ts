@@ -83,8 +83,8 @@ export function matchesKey<T extends Column>(
 }
 
 /**
- * SQLite refuses to drop a column that a trigger needs. In this form a dropped column is found in
- * the outer query instead, so the application's ALTER TABLE … DROP COLUMN succeeds.
+ * Wraps a trigger's SELECT so that the application can still drop columns. SQLite refuses to drop a
+ * column that a trigger needs, but here a dropped column's name resolves to the outer query.
  */
 function droppable(select: string, names: readonly string[]): string {
   const nulls = names.map((name) => `NULL AS ${quoted(name)}`).join(', ');
