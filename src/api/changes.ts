@@ -75,7 +75,7 @@ export async function* follow(
 ): AsyncGenerator<ChangedTransaction, void, undefined> {
   const start = since === undefined ? { index: 0, count: 0 } : parsePosition(since);
   if (start === null) {
-    const text = 'it must be a transaction id, such as 812 or 812.1';
+    const text = '"since" must be a transaction id, such as 812 or 812.1';
     throw new QuorliteError('invalid-request', `Cannot read changes since ${since}: ${text}`);
   }
   const reader = new TransactionReader(start, wantsTables(tables));

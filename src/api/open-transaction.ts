@@ -60,7 +60,7 @@ export class OpenTransaction {
   async commit(): Promise<void> {
     await this.#last;
     if (this.lost !== null) throw this.lost;
-    // The name is null if the transaction never began or a statement has already ended it.
+    // `#name` is null if the transaction never began or a statement has already ended it.
     if (this.#name === null || this.isReadOnly) this.abandon();
     else doneOf((await this.#send(this.#question([COMMIT], {}, false))).outcomes);
   }
@@ -75,7 +75,7 @@ export class OpenTransaction {
   async #run(statements: readonly Statement[], options: ReadOptions): Promise<Answer> {
     if (this.lost !== null) throw this.lost;
     if (this.#state === 'ended') {
-      const text = 'Cannot continue: a statement has ended the transaction';
+      const text = 'Cannot continue: an earlier statement has ended the transaction';
       throw new QuorliteError('transaction-ended', text);
     }
     const begins = this.#state === 'new' && !this.isReadOnly;

@@ -2,7 +2,7 @@ import type { ReadLevel } from '../base/read-level.ts';
 import type { Statement } from '../command/command.ts';
 import type { Question } from './port.ts';
 
-/** How integers are returned: `number` uses bigints only beyond 2^53, `bigint` always does. */
+/** The type of integers. Mode `number` returns bigints only beyond 2^53; mode `bigint` always. */
 export type Integers = 'number' | 'bigint';
 
 /** Options that every call accepts. */
@@ -14,8 +14,9 @@ export interface CallOptions {
   /** How integers are returned. Default: the value that the database was opened with. */
   readonly integers?: Integers;
   /**
-   * `head`: a write to a chain returns once it is on the head's disk. It is lost if the head fails
-   * at that moment, and reads may not see it yet. Default: `tail`, after the commit.
+   * When a write is acknowledged under chain replication. `tail` (default): after the commit.
+   * `head`: once the first node of the chain has it on disk. The write is then lost if that node
+   * fails at that moment, and reads may not see it yet.
    */
   readonly acknowledge?: 'head' | 'tail';
 }

@@ -21,7 +21,7 @@ export interface Question {
   readonly atLeastIndex: number;
   /** With level `none`: maximum time since the last contact with a leader. 0 means no limit. */
   readonly maxStalenessMs: number;
-  /** See `ReadOptions` and `CallOptions`. */
+  /** See `ReadOptions.maxLag`. */
   readonly maxLag?: number | undefined;
   readonly acknowledge?: 'head' | 'tail' | undefined;
   /** Cancels a read, or stops waiting for a write. */

@@ -10,7 +10,7 @@ export interface Asked {
   readonly options: ReadOptions;
 }
 
-/** Runs the statement that `askedOf(how, given)` returns. Rejects on any error. */
+/** Runs the statement in a query method's arguments (see `askedOf`). Rejects on any error. */
 export type Ask = (how: Asked['how'], given: Given) => Promise<Result>;
 
 /** Arguments of a query method: a tagged template, an `sql` value, or SQL text with parameters. */

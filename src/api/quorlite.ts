@@ -23,7 +23,7 @@ import {
 import type { Users } from './users.ts';
 import type { Bindings } from './value.ts';
 
-/** A statement of a batch: a text, a text with its parameters, or an `sql` value. */
+/** A statement of a batch: SQL text, SQL text with parameters, or an `sql` tagged template. */
 export type BatchStatement = string | readonly [text: string, parameters: Bindings] | Sql;
 
 /** The default time limit for a streamed read: one hour. */

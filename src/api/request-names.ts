@@ -38,8 +38,8 @@ export class RequestNames {
         return await send({ client, number, received, since, digest: '' });
       } catch (error) {
         if (!(error instanceof QuorliteError && error.code === 'forgotten')) throw error;
-        // The request did not run. Nodes accept a new name only if its `since` index is more recent
-        // than the expired clients.
+        // The request did not run, so retry it under a new client name. Nodes accept that name only
+        // if its starting log index (`since`) is newer than those of the expired clients.
         const index = await this.#newestIndex();
         if (name === this.#name) this.#name = newName(index);
       } finally {

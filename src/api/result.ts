@@ -21,8 +21,8 @@ export interface Result<Row = AnyRow> {
 export type Done = Extract<Outcome, { kind: 'done' }>;
 
 /**
- * Returns the statement results, except the first `before`, which belong to internal statements
- * such as BEGIN.
+ * Returns the statement results. `before` is the number of leading results to omit, which belong to
+ * internal statements such as BEGIN.
  *
  * @throws {StatementError} for the first failed statement, even an internal one
  */

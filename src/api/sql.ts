@@ -73,7 +73,7 @@ function refuseQuoted(strings: readonly string[]): void {
     const inside = splitter.pending();
     if (inside === 'string' || inside === 'name' || inside === 'comment') {
       const text = `Cannot bind the value after ${JSON.stringify(before.slice(-20))}`;
-      const reason = 'it is in quotes or in a comment; move it outside';
+      const reason = 'it is in quotes or in a comment, where SQL allows no parameters';
       throw new QuorliteError('invalid-request', `${text}: ${reason}`);
     }
   }

@@ -26,7 +26,7 @@ export class SqlitePort implements Port {
   #transaction: string | null = null;
 
   constructor() {
-    const none = (): Promise<never> => Promise.reject(new Error('There is no cluster'));
+    const none = (): Promise<never> => Promise.reject(new Error('This test has no cluster'));
     this.cluster = { members: none, leader: none, remove: none, transferLeadership: none };
     const changes = {
       create: none,
@@ -42,7 +42,7 @@ export class SqlitePort implements Port {
   }
 
   changes(): Promise<never> {
-    return Promise.reject(new Error('Nobody keeps them'));
+    return Promise.reject(new Error('This test database does not record changes'));
   }
 
   database(): Port {
@@ -57,7 +57,7 @@ export class SqlitePort implements Port {
     this.gate = null;
     await gate;
     if (transaction !== this.#transaction)
-      throw new QuorliteError('transaction-ended', 'it is unknown here');
+      throw new QuorliteError('transaction-ended', 'the transaction is unknown');
     const failure = this.failures.shift() ?? null;
     if (failure !== null) {
       if (transaction !== null) this.abandon(transaction);
@@ -86,7 +86,7 @@ export class SqlitePort implements Port {
   }
 
   backup(): Promise<never> {
-    return Promise.reject(new Error('There are no backups'));
+    return Promise.reject(new Error('This test database does not support backups'));
   }
 
   abandon(transaction: string): void {

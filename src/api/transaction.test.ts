@@ -138,10 +138,10 @@ test('a transaction cannot be used during a nested transaction or after it ends'
     kept = tx;
     await tx.transaction(async (inner) => {
       await insert(inner, 'a');
-      await assert.rejects(insert(tx, 'b'), /during a nested one/);
+      await assert.rejects(insert(tx, 'b'), /while a nested transaction/);
       await assert.rejects(
         tx.transaction(() => Promise.resolve()),
-        /during a nested one/,
+        /while a nested transaction/,
       );
     });
   });
@@ -214,7 +214,7 @@ test('statements fail after an explicit ROLLBACK has ended the transaction', asy
     await tx.execute`ROLLBACK`;
     await insert(tx, 'b');
   });
-  await assert.rejects(result, { ...OVER, message: /a statement has ended the transaction/ });
+  await assert.rejects(result, { ...OVER, message: /statement has ended the transaction/ });
   assert.deepEqual(await names(), []);
 });
 

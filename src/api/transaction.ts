@@ -163,11 +163,11 @@ class Scope {
 
   #check(): void {
     if (this.#isOver) {
-      const text = 'Cannot use a transaction after its callback: wait for every statement in it';
+      const text = 'Cannot use a transaction after its callback has ended: await every statement';
       throw new QuorliteError('invalid-request', text);
     }
     if (this.#part !== null) {
-      const text = 'Cannot use a transaction during a nested one: use the nested one, or await it';
+      const text = 'Cannot use a transaction while a nested transaction is open: await that first';
       throw new QuorliteError('invalid-request', text);
     }
   }

@@ -45,7 +45,7 @@ export async function leaderOf(question: Question): Promise<NodeId | null> {
   }
 }
 
-/** The chain of `main` as this node sees it; null when there is none, or no answer. */
+/** Returns this node's view of the chain of database `main`; null if it is unavailable. */
 export async function chainOf(question: Question): Promise<ChainView | null> {
   try {
     const all = items(member(await ask(question, '/databases', null), 'databases'));

@@ -65,7 +65,7 @@ export function addCommand<V>(
   });
 }
 
-/** A command with the flags of a Go program, which it parses itself. */
+/** A command that takes Go-style flags (`-name value`) and parses them itself. */
 export interface GoCommandSpec extends Pick<CommandSpec<never>, 'name' | 'summary' | 'notes'> {
   readonly usage: string;
   /** Help text for the arguments. */

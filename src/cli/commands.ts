@@ -182,7 +182,7 @@ function addObservers(program: Command, onExit: (code: number) => void): void {
       name: 'verify',
       summary: 'Compare the state of all nodes at one index of the log.',
       notes:
-        'Compares digests of everything the nodes have applied, in milliseconds; --full reads\n' +
+        'Compares digests of everything the nodes have applied, which is fast; --full reads\n' +
         'the databases as well. Exits with 1 when a node differs or cannot answer.\n',
       argument: URL_ARGUMENT,
       options: verifyOptions,

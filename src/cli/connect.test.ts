@@ -42,7 +42,7 @@ test('connectTo() reports connection errors immediately, without revealing secre
     });
   };
   await refuses({ url }, /^Cannot connect to https:\/\/127\S+: .*certificate; specify .* --ca$/);
-  await refuses({ url: `http://${address}` }, /^Cannot connect to http:.*, write https:/);
+  await refuses({ url: `http://${address}` }, /^Cannot connect to http:.*, use an https:/);
   await refuses({ ca: '/missing' }, /^Cannot read \/missing: ENOENT/);
   await refuses({ key: NODE }, /--key without --cert/);
   await server[Symbol.asyncDispose]();

@@ -86,7 +86,7 @@ async function reach(port: HttpPort, node: string): Promise<void> {
     throw new Error(`${problem}; specify the CA certificate with --ca`);
   }
   if (code === 'ECONNRESET' && node.startsWith('http:')) {
-    throw new Error('the node closed the connection; if it uses TLS, write https://');
+    throw new Error('the node closed the connection; if it uses TLS, use an https:// URL');
   }
   throw reason;
 }

@@ -5,7 +5,7 @@ import { connect } from '../client/connect.ts';
 const CONVERSION_MS = 60_000;
 
 /**
- * Converts the database `main` of a local cluster, unless it has that protocol already.
+ * Switches the database `main` of a local cluster to the given replication protocol, if needed.
  *
  * @throws {QuorliteError} when it cannot be converted
  */

@@ -135,7 +135,7 @@ export const devOptions: OptionTable<DevOptions> = {
     default: './quorlite-dev',
   }),
   protocol: optional(oneOf(['raft', 'chain']), {
-    about: 'replication protocol of the database main (default: as in the last run, or raft)',
+    about: 'replication protocol of database "main" (default: as in the last run, or raft)',
   }),
   httpBase: option(count({ min: 1, max: 65_000 }), {
     about: 'HTTP port of the first node; each node uses two consecutive ports',

@@ -11,7 +11,7 @@ import { QuorliteError } from '../base/errors.ts';
  */
 export async function askPassword(user: string): Promise<string> {
   if (!process.stdin.isTTY) {
-    const advice = 'give --user NAME:PASSWORD (safer: in the environment), or use a token';
+    const advice = 'use --user NAME:PASSWORD (safer as an environment variable), or a token';
     throw refusal(`Cannot ask for the password of ${user} without a terminal: ${advice}`);
   }
   const [password = ''] = await askSecrets([`Password of ${user}: `]);
@@ -29,7 +29,9 @@ export async function readNewPassword(user: string): Promise<string> {
   if (!process.stdin.isTTY) {
     const password = (await text(process.stdin)).replace(/\r?\n$/, '');
     if (password !== '') return password;
-    throw refusal(`${attempt}: standard input is empty; --password none is for users with tokens`);
+    throw refusal(
+      `${attempt}: standard input is empty; for a token-only user, use --password none`,
+    );
   }
   const [password = '', again] = await askSecrets([`New password of ${user}: `, 'Once more: ']);
   if (password === '') throw refusal(`${attempt}: it is empty`);

@@ -25,7 +25,7 @@ function helpOf(command: Command): string {
   return text;
 }
 
-/** Runs a command line that is wrong or only asks for help. */
+/** Runs an invalid command line or a help request, and captures the output. */
 async function runAndListen(args: readonly string[]): Promise<Ended> {
   const written = { stdout: '', stderr: '' };
   const original = { log: console.error, out: process.stdout.write, error: process.stderr.write };

@@ -98,7 +98,7 @@ test('connect() rejects conflicting credentials and invalid certificates', () =>
     assert.throws(() => connect({ nodes: ['db1:4001'], ...options }), message);
   };
   refuses({ ...ANN, token: 'abc' }, /a user or a token, not both/);
-  refuses({ password: 'x' }, /no user/);
+  refuses({ password: 'x' }, /without a user/);
   refuses({ user: 'a:b' }, /must not contain a colon/);
   refuses({ token: 'a\nb' }, /cannot send/);
   for (const part of ['ca', 'cert', 'key']) {

@@ -38,7 +38,7 @@ export function authorizationOf({ user = '', password = '', token }: Credentials
     if (!TOKEN.test(token)) refuse('the token has characters that HTTP cannot send');
     return `Bearer ${token}`;
   }
-  if (user === '') return password === '' ? '' : refuse('there is a password, but no user');
+  if (user === '') return password === '' ? '' : refuse('a password was given without a user');
   if (user.includes(':')) refuse('a user name must not contain a colon');
   return `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}`;
 }

@@ -16,8 +16,8 @@ export function databasesOf(send: Send): Databases {
     body: Task['body'] = null,
   ): Promise<void> => {
     const target = `/databases/${encodeURIComponent(name)}${action}`;
-    // This route ignores keys. The key only makes `send` report `unknown-outcome` if a retry fails
-    // after a lost response.
+    // The server ignores idempotency keys on this route. The key only makes `send` report
+    // `unknown-outcome` if a retry fails after a lost response.
     const key = randomUUID();
     const usesFullTimeout = action.startsWith('/fork');
     const timeoutMs = usesFullTimeout ? COPY_MS : CHANGE_MS;

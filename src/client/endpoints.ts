@@ -35,7 +35,8 @@ export class Endpoints {
     urls: readonly string[],
     options: { readonly scheme: 'http' | 'https'; readonly credentials: Credentials },
   ) {
-    if (urls.length === 0) throw new QuorliteError('configuration', 'Cannot connect: no endpoints');
+    if (urls.length === 0)
+      throw new QuorliteError('configuration', 'Cannot connect: no node addresses were given');
     const usual = authorizationOf(options.credentials);
     this.#list = urls.map((text) => {
       const { url, authorization } = parseUrl(text, options.scheme);
@@ -135,7 +136,7 @@ function parseUrl(text: string, scheme: string): Endpoint {
     return { url: withoutUser(url), authorization: authorizationOf({ user, password }) };
   } catch (cause) {
     if (cause instanceof QuorliteError) throw cause;
-    throw unusable(text, 'write % as %25 in its user and password');
+    throw unusable(text, 'write % as %25 in the user name and password');
   }
 }
 

@@ -80,7 +80,7 @@ export class Connections {
     let timedOut = false;
     const giveUp = (): void => {
       timedOut = true;
-      request.destroy(new Error('no answer in time'));
+      request.destroy(new Error('the request timed out'));
     };
     const timer = setTimeout(giveUp, asked.timeoutMs);
     const abort = (): void => {

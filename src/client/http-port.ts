@@ -159,7 +159,10 @@ export class HttpPort implements Port, AsyncDisposable {
     const reader = new ByteReader(stream === null ? NO_BYTES : await buffer(stream));
     const records = readRecords(reader);
     if (!reader.failed) return { records, through: index };
-    throw new QuorliteError('wrong-version', 'Malformed changes: another version of quorlite?');
+    throw new QuorliteError(
+      'wrong-version',
+      'Malformed change records: the node may run another version of quorlite',
+    );
   }
 
   abandon(transaction: string): void {

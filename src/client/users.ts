@@ -14,8 +14,8 @@ export function usersOf(send: Send): Users {
       body: body === null ? null : JSON.stringify(body),
       signal: null,
       timeoutMs: TIMEOUT_MS,
-      // These routes ignore keys. The key only makes `send` report `unknown-outcome` if a retry
-      // fails after a lost response.
+      // The server ignores idempotency keys on these routes. The key only makes `send` report
+      // `unknown-outcome` if a retry fails after a lost response.
       ...(method === 'GET' ? {} : { key: randomUUID() }),
     });
     return text === '' ? null : JSON.parse(text);

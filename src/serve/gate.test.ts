@@ -87,6 +87,6 @@ test('checkPermissions() names the permission that is missing', async () => {
   checkPermissions(access, ['query'], 'main');
   assert.throws(() => checkPermissions(access, ['query', 'execute'], 'main'), {
     code: 'unauthorized',
-    message: /the permission execute for the database main$/,
+    message: /the execute permission on the database main$/,
   });
 });

@@ -70,11 +70,11 @@ export class Gate {
   admit(sender: Sender, isPublic: boolean): Access | Promise<Access> {
     const { host, origin, site, authorization } = sender;
     if (!this.#isOwn(host)) {
-      const text = `this node is not known as ${host}: add that name to its allowed hosts`;
+      const text = `host name ${host} is not allowed: add it to the node's allowed hosts`;
       throw new QuorliteError('wrong-host', text);
     }
     if (origin !== null && !this.#isAllowed(origin, host)) {
-      const text = `web pages of ${origin} may not use this node: the origin is not allowed`;
+      const text = `web pages from ${origin} may not use this node: the origin is not allowed`;
       throw new QuorliteError('forbidden', text);
     }
     const embeds = origin === null && site === 'cross-site' && !isPublic;
@@ -117,6 +117,6 @@ export function checkPermissions(
   if (missing === undefined) return;
   if (access.isPending === true)
     throw new QuorliteError('not-ready', 'this node has not loaded its users yet');
-  const text = `this needs a user with the permission ${missing} for the database ${database}`;
+  const text = `the request needs the ${missing} permission on the database ${database}`;
   throw new QuorliteError('unauthorized', text);
 }

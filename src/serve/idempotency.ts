@@ -8,7 +8,7 @@ import { ALONE, CLIENT_LENGTH_MAX, type RequestKey } from '../command/request-ke
 /** Matches the keys of quorlite's client: `quorlite:<client>:<number>:<received>:<since>`. */
 const NUMBERED = /^quorlite:([\w-]{1,64}):(\d{1,15}):(\d{1,15}):(\d{1,15})$/;
 
-/** Prefix for standalone keys, so that they cannot collide with client names. */
+/** Prefix for keys that do not match `NUMBERED`, so that they cannot collide with client names. */
 const PREFIX = 'key ';
 
 /** One of several writes with the same `Idempotency-Key`. */

@@ -5,7 +5,7 @@ import type { Logger } from '../base/logger.ts';
 export function reportInternal(logger: Logger, cause: unknown): void {
   logger.error?.('A request failed with an internal error', { error: cause });
   if (!(cause instanceof AssertionError)) return;
-  // This process can no longer be trusted.
+  // After a failed assertion, the state of this process may be corrupt, so terminate it.
   process.nextTick(() => {
     throw cause;
   });

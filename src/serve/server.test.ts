@@ -251,7 +251,7 @@ test('HttpServer limits the total size of incoming bodies', async () => {
     other.write(large(60));
     const answer = await other.answer();
     if (answer.startsWith('HTTP/1.1 503')) break;
-    assert.ok(tries < 1_000, 'the slow body never counted');
+    assert.ok(tries < 1_000, 'the slow upload was never charged to the memory budget');
   }
   // Small bodies are always accepted.
   for (const fields of ['', 'TE: trailers\r\n']) {
@@ -263,7 +263,7 @@ test('HttpServer limits the total size of incoming bodies', async () => {
     other.write(large(60));
     const answer = await other.answer();
     if (answer.startsWith('HTTP/1.1 200')) break;
-    assert.ok(tries < 1_000, 'the bytes of the client that left are still held');
+    assert.ok(tries < 1_000, 'the memory of the disconnected client was not released');
   }
 });
 
@@ -467,7 +467,7 @@ test('HttpServer does not execute cross-origin requests', async () => {
     assert.match(await client.answer(), /^HTTP\/1.1 403 [^]*cross-site requests are forbidden/);
   }
   client.write('GET /db/query?q=SELECT+1 HTTP/1.1\r\nHost: evil.example\r\n\r\n');
-  assert.match(await client.answer(), /^HTTP\/1.1 421 [^]*to its allowed hosts\n$/);
+  assert.match(await client.answer(), /^HTTP\/1.1 421 [^]*to the node's allowed hosts\n$/);
   assert.deepEqual(setup.database.calls, []);
 });
 

@@ -94,7 +94,7 @@ const NOT_SECURE = { status: 400, text: 'this port speaks HTTPS: use a URL with 
 export class HttpServer {
   /** All routes, keyed by path. */
   readonly routes: Readonly<Record<string, Route>>;
-  /** The gRPC server counts its requests here, too. */
+  /** Counts the database requests in progress. Shared with the gRPC server. */
   readonly inFlight: InFlight;
   readonly #options: HttpServerOptions;
   readonly #server: Server;
@@ -267,7 +267,7 @@ export class HttpServer {
       limits: this.#options.limits,
       turns: this.#turns,
       budget: this.#budget,
-      // Unverified clients' large bodies take Node's path, which authenticates before reading.
+      // Large bodies of unverified clients go to Node's server, to authenticate before reading.
       takes: ({ target, sender, bodyBytes }) =>
         this.#router.find(target.path)?.isFrequent === true &&
         (bodyBytes <= UNCOUNTED_BYTES || users.isKnown(sender.authorization)),
@@ -282,7 +282,7 @@ export class HttpServer {
       const { connectionsMax: max } = this.#options.limits;
       if (this.#turns.connections >= max && !this.#turns.closeLongestIdle()) {
         this.#measures.connectionsRefused++;
-        this.#options.logger.debug?.('Refused a connection: there are too many', { max });
+        this.#options.logger.debug?.('Refused a connection: too many are open', { max });
         socket.destroy();
         return;
       }

@@ -139,7 +139,7 @@ test('demo reports no lost writes', async () => {
 
 test('demo --protocol chain kills members, and prints the outages by position', async () => {
   const { code, stdout } = await runProgram(['demo', '--protocol', 'chain', '--seconds', '3']);
-  assert.match(stdout, /^(head|middle|tail) killed +\d, to the next write: median \d+ ms/m);
+  assert.match(stdout, /^(head|middle|tail) killed +\d, time to the next write: median \d+ ms/m);
   assert.match(stdout, /^reads +[1-9]\d* linearizable, 0 wrong$/m);
   assert.equal(stdout.match(/^content of n/gm)?.length, NODES);
   assert.equal(code, 0, stdout);

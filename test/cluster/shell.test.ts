@@ -210,7 +210,7 @@ test("quorlite rqlite reads lines like rqlite's shell, and continues after error
     '2 rows affected',
     'Error: no such table: nowhere',
     '1 row affected',
-    'ERR! Cannot run .remove: name a node, by its id',
+    'ERR! Cannot run .remove: specify a node id',
     'id,NULL',
     '1,NULL',
     '2,NULL',

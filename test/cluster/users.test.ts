@@ -335,7 +335,7 @@ test('quorlite user: the commands of docs/security.md do what it says, on all no
       'root logs in with a password\n' +
       '  everywhere: all\n',
   );
-  assert.match(stdout, /^root .*\n.*: all\nIt is the first user: from now on everybody has to log/);
+  assert.match(stdout, /^root .*\n.*: all\nThis is the first user: from now on, all clients must/);
   await assert.rejects(anonymous.query`SELECT 1`, { code: 'unauthorized' });
   await using ann = connect({ nodes: [second], user: 'ann', password: 'correct-horse' });
   await using app = connect({ nodes: [third], token });
@@ -358,7 +358,7 @@ test('quorlite user: invalid changes are rejected and have no effect', async () 
   assert.match(await user('add ann --allow query', 'a\n'), /^1 .*no administrator would remain/);
   assert.match(await user('add root --allow all'), /^1 .*: standard input is empty/);
   assert.match(await user('add root --allow all', 'r:t\r\n'), /^0 root logs in with a password\n/);
-  assert.match(await user('list'), /^1 .*needs a user with the permission users/);
+  assert.match(await user('list'), /^1 .*needs the users permission/);
   assert.match(await user('list --user root'), /^1 .*password of root without a terminal: write/);
   const root = '--user root:r:t';
   assert.match(await user(`add root ${root}`, 'other'), /^1 .*the user root already exists/);

@@ -10,7 +10,7 @@ import type { BenchOptions } from './options.ts';
 import { formatMs, formatRate, formatTable } from './table.ts';
 import { type Measurement, runWorkloads } from './workloads.ts';
 
-/** After these errors of `create`, the database was certainly not created. */
+/** Error codes of `databases.create` that guarantee that the database was not created. */
 const REFUSALS: ReadonlySet<string> = new Set(['unauthorized', 'forbidden', 'name-taken']);
 
 /** `quorlite bench`: resolves with 0 if every request succeeded and the database was dropped. */
@@ -20,8 +20,8 @@ export async function bench(options: BenchOptions, url: string | null): Promise<
   const { protocol, json } = options;
   const name = `bench-${randomBytes(6).toString('hex')}`;
   return await interruptible(async (signal) => {
-    console.error(`Measuring in the temporary database ${name}`);
-    // Ctrl-C does not cancel this request: the database could appear after the drop.
+    console.error(`Running the benchmark in the temporary database ${name}`);
+    // Ctrl-C must not cancel this request, or the database could be created after the cleanup.
     await databases.create(name, { protocol }).catch(async (error: unknown) => {
       if (!(error instanceof QuorliteError && REFUSALS.has(error.code)))
         await drop(databases, name);
@@ -39,7 +39,10 @@ export async function bench(options: BenchOptions, url: string | null): Promise<
   });
 }
 
-/** Whether the database is gone. Prints a failure, so that it does not hide an earlier error. */
+/**
+ * Drops the database; returns whether it is gone. Prints a failure instead of throwing it, so that
+ * an earlier error is not hidden.
+ */
 async function drop(databases: Databases, name: string): Promise<boolean> {
   try {
     await databases.drop(name);

@@ -15,8 +15,8 @@ export function addBenchCommand(
       name: 'bench',
       summary: 'Measure the throughput and latency of a running cluster.',
       notes:
-        'Creates a temporary database and drops it at the end, also after Ctrl-C. The load\n' +
-        'slows other clients down. Needs the permissions databases, execute and query.\n',
+        'Creates a temporary database and drops it at the end, even after Ctrl-C. The load\n' +
+        'slows other clients down. Needs the permissions "databases", "execute" and "query".\n',
       argument,
       options: benchOptions,
       envPrefix: 'QUORLITE_BENCH_',

@@ -11,7 +11,7 @@ test('Histogram.percentileMs() is off by less than 1.6 % over six orders of magn
     for (const fraction of [0.01, 0.5, 0.99, 1]) {
       const exact = values[Math.ceil(fraction * values.length) - 1] ?? NaN;
       const error = Math.abs(histogram.percentileMs(fraction) - exact) / exact;
-      assert.ok(error < 0.016, `${fraction} of ${scaleMs} ms is off by ${error}`);
+      assert.ok(error < 0.016, `percentile ${fraction} at scale ${scaleMs} ms is off by ${error}`);
     }
   }
 });

@@ -7,7 +7,7 @@
 const UNITS_PER_MS = 10_000;
 const SUB_BUCKET_BITS = 6;
 const SUB_BUCKETS = 1 << SUB_BUCKET_BITS;
-/** 2^31 units are more than three minutes; nothing here waits that long. */
+/** The largest recordable value: over three minutes, longer than any benchmark request. */
 const VALUE_MAX = 2 ** 31 - 1;
 const BUCKETS = (31 - SUB_BUCKET_BITS + 1) * SUB_BUCKETS;
 

@@ -3,7 +3,7 @@ import { type AccessOptions, accessOptions } from '../options/access.ts';
 import { option, type OptionTable } from '../options/table.ts';
 import { count, duration, flag, oneOf } from '../options/value.ts';
 
-/** `quorlite bench`; the duration is in milliseconds. */
+/** Options of `quorlite bench`. The duration is in milliseconds. */
 export interface BenchOptions extends AccessOptions {
   readonly duration: number;
   readonly clients: number;
@@ -11,7 +11,7 @@ export interface BenchOptions extends AccessOptions {
   readonly json: boolean;
 }
 
-/** The table of `bench`. */
+/** Option definitions for `quorlite bench`. */
 export const benchOptions: OptionTable<BenchOptions> = {
   duration: option(duration({ min: '100ms', max: '10m' }), {
     about: 'how long each of the five workloads is measured',

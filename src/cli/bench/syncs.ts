@@ -11,7 +11,7 @@ const SYNCS_MAX = 300;
 const MEASURE_MS_MAX = 2000;
 const APPEND_BYTES = 300;
 
-/** Times small appends with their syncs, in a temporary file in `directory`. Blocks meanwhile. */
+/** Measures small appends, each synced to disk, to a temporary file. Blocks the thread. */
 export function measureSyncs(directory: string): Histogram {
   const file = path.join(directory, `sync-probe-${randomUUID()}`);
   const latencies = new Histogram();

@@ -5,7 +5,7 @@ import { CraqClient } from '../../craq/node/client.ts';
 import type { Item } from '../../craq/operations.ts';
 import { addressOf, log, parseFlags, refuse } from './flags.ts';
 
-/** How Go prints the absence of an error. */
+/** The output of a successful command: go-craq prints its nil error as `<nil>`. */
 const DONE = ['<nil>'];
 
 /** `quorlite craq client`. Resolves with the exit code. */

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { addGoCommand, addGroup, type GoCommandSpec } from '../command.ts';
 
 const COMMON = `
-":1234" means 127.0.0.1:1234. There are no users and no encryption. See docs/key-value.md.
+":1234" means 127.0.0.1:1234. There is no login and no encryption. See docs/key-value.md.
 `;
 
 const COMMANDS: readonly Omit<GoCommandSpec, 'about'>[] = [
@@ -13,7 +13,7 @@ const COMMANDS: readonly Omit<GoCommandSpec, 'about'>[] = [
     usage: '[flags]',
     notes: `Flags:
   -a ADDRESS     listen address (default: :1234)
-  -p ADDRESS     advertised address (default: as -a)
+  -p ADDRESS     advertised address (default: same as -a)
   -c ADDRESS     another coordinator, to run several for one chain
   -f DIRECTORY   data directory (default: craq-coordinator-<port>)
 `,
@@ -25,7 +25,7 @@ const COMMANDS: readonly Omit<GoCommandSpec, 'about'>[] = [
     usage: '[flags]',
     notes: `Flags:
   -a ADDRESS      listen address (default: :1235)
-  -p ADDRESS      advertised address (default: as -a)
+  -p ADDRESS      advertised address (default: same as -a)
   -c ADDRESS      the coordinator (default: :1234)
   -f DIRECTORY    data directory (default: craq.db)
   -store NAME     sqlite (default), lmdb, memory, or the path of a module
@@ -48,7 +48,7 @@ Flags:
   -n ADDRESS            the node for reads (default: :1235)
   -eventual             read any committed version
   -max-staleness-ms N   read a version that was current at most N ms ago
-  -max-lag N            read a version that lacks at most N entries of the log
+  -max-lag N            read a version that is at most N log entries behind
 `,
     run: async (all) => (await import('./client.ts')).runClient(all),
   },

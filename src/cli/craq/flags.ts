@@ -6,14 +6,14 @@ import { type GoArguments, parseArguments } from '../rqlited/arguments.ts';
 export function parseFlags(given: readonly string[], known: readonly string[]): GoArguments {
   const parsed = parseArguments(given, (name) => name === 'eventual' || !known.includes(name));
   const other = [...parsed.flags.keys()].find((name) => !known.includes(name));
-  if (other !== undefined) refuse(`-${other}`, `the flags are -${known.join(', -')}`);
+  if (other !== undefined) refuse(`-${other}`, `the valid flags are -${known.join(', -')}`);
   return parsed;
 }
 
 /** Completes an address of the form `:port` with `host`. */
 export function addressOf(text: string, host = '127.0.0.1'): string {
   const address = text.startsWith(':') ? host + text : text;
-  if ((parseAddress(address)?.port ?? 0) === 0) refuse(`"${text}"`, 'give host:port or :port');
+  if ((parseAddress(address)?.port ?? 0) === 0) refuse(`"${text}"`, 'expected host:port or :port');
   return address;
 }
 

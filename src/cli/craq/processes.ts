@@ -39,7 +39,8 @@ export async function runNode(given: readonly string[]): Promise<number> {
   const parsed = parseFlags(given, ['a', 'p', 'c', 'f', 'store', 'versions']);
   const flags = Object.fromEntries(parsed.flags);
   const { a = ':1235', c = ':1234', f = 'craq.db', versions = 'start' } = flags;
-  if (versions !== 'start' && versions !== 'demand') refuse('-versions', 'give start or demand');
+  if (versions !== 'start' && versions !== 'demand')
+    refuse('-versions', 'expected "start" or "demand"');
   const store = await storeOf(flags['store'] ?? 'sqlite');
   const options = { ...optionsOf(parsed, a, f), coordinator: addressOf(c), store };
   return await run(a, () => startNode({ ...options, versions }));
@@ -52,10 +53,10 @@ function optionsOf(
 ): CoordinatorOptions {
   if (rest.length > 0) refuse(`"${rest[0]}"`, 'this command takes only flags');
   if (existsSync(directory) && !statSync(directory).isDirectory()) {
-    refuse(`-f ${directory}`, 'it must be a directory. Bolt files cannot be read');
+    refuse(`-f ${directory}`, 'it must be a directory. BoltDB files of go-craq cannot be read');
   }
   const address = addressOf(flags.get('p') ?? local);
-  if (isWildcard(address)) refuse(address, 'give -p an address that other processes can reach');
+  if (isWildcard(address)) refuse(address, 'set -p to an address that other processes can reach');
   const listen = isLoopback(address) ? addressOf(local) : addressOf(local, '0.0.0.0');
   const logger = createLogger({ level: 'info', format: 'auto' });
   if (!isLoopback(listen)) logger.warn?.('Everyone who can connect can read and write', { listen });
@@ -67,7 +68,7 @@ async function storeOf(name: string): Promise<OpenStore> {
   if (known !== undefined) return known;
   const what = `-store ${name}`;
   if (!existsSync(name))
-    refuse(what, `give ${[...STORES.keys()].join(', ')} or the path of a module`);
+    refuse(what, `expected ${[...STORES.keys()].join(', ')} or the path of a module`);
   const { default: open } = (await import(pathToFileURL(name).href)) as { default?: OpenStore };
   if (typeof open !== 'function')
     refuse(what, 'its default export must be a function that opens a store');
@@ -83,8 +84,8 @@ function run(local: string, start: () => Promise<CraqProcess>): Promise<number> 
     await running.close();
     const failure = await running.stopped;
     if (failure instanceof QuorliteError && failure.code === 'wrong-incarnation') {
-      const remedy = 'Use that one, or run "quorlite craq client remove ADDRESS" first';
-      refuse(local, `the chain knows this address with another directory. ${remedy}`);
+      const remedy = 'Use that directory, or run "quorlite craq client remove ADDRESS" first';
+      refuse(local, `this address joined the chain with another data directory. ${remedy}`);
     }
     if (failure !== null) throw failure;
     return 0;

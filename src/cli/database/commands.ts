@@ -6,7 +6,7 @@ import { type ClusterOptions, clusterOptions, dropOptions, setOptions } from '..
 import { type ProtocolOptions, protocolOptions, protocolSettings } from './protocol-options.ts';
 
 const COMMON = {
-  notes: 'Every cluster has the database main, which can be neither renamed nor dropped.\n',
+  notes: 'Every cluster has a database named "main", which cannot be renamed or dropped.\n',
   argument: { name: '<name>', about: 'the database' },
   options: clusterOptions,
   envPrefix: 'QUORLITE_DATABASE_',

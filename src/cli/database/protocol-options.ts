@@ -18,20 +18,20 @@ const number = count({ min: 0, max: 255 });
 /** Replication options shared by `database create` and `database set`. */
 export const protocolOptions: OptionTable<ProtocolOptions> = {
   protocol: optional(oneOf(['raft', 'chain']), {
-    about: 'replication protocol; with chain, every member can serve strong reads',
+    about: 'replication protocol; with "chain", every member can serve strong reads',
   }),
   chainOrder: optional(textList('node'), {
     about: 'chain members from head to tail; if empty, the cluster chooses them',
   }),
   chainLength: optional(number, {
-    about: 'number of nodes in the chain, or per zone; 0 means all',
+    about: 'number of nodes in the chain (per zone, if zones are used); 0 means all',
   }),
   chainZones: optional(textList('zone'), {
     about: 'zones from head to tail; eu:2 takes two nodes from eu',
   }),
   chainZoneCount: optional(number, { about: 'number of zones, if the cluster chooses them' }),
   chainMinimum: optional(number, {
-    about: 'minimum number of members to accept writes; 0 means two if possible',
+    about: 'minimum chain length needed to accept writes; 0 means two if possible',
   }),
   chainRestartEpoch: optional(count({ min: 0, max: 2 ** 31 }), {
     about: 'restart a chain that lost all its members in this epoch; writes may be lost',

@@ -8,7 +8,7 @@ const TIMEOUT_MS = 20_000;
 /** The result of comparing the final database content with the ledger. */
 export interface FinalCheck {
   readonly audit: Audit;
-  /** Totals that do not add up. */
+  /** One message per total (write counter, sum of balances) that has the wrong value. */
   readonly violations: readonly string[];
 }
 
@@ -27,8 +27,8 @@ export async function checkAtRest(
   const results = await readRows(question, 'linearizable', [TOTAL, MONEY]);
   const [total = NaN, money = NaN] = results.map((result) => result[0]?.[0]);
   const violations: string[] = [];
-  if (total !== rows) violations.push(`the counter says ${total}, and there are ${rows} writes`);
-  if (money !== MONEY_TOTAL) violations.push(`the accounts hold ${money}, not ${MONEY_TOTAL}`);
+  if (total !== rows) violations.push(`the write counter is ${total}, but ${rows} writes exist`);
+  if (money !== MONEY_TOTAL) violations.push(`the balances sum to ${money}, not ${MONEY_TOTAL}`);
   return { audit: ledger.audit(found), violations };
 }
 

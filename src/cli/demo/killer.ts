@@ -46,7 +46,7 @@ export async function runKiller(settings: KillerSettings): Promise<void> {
   const enough = AbortSignal.any([signal, settings.enough]);
   const due = new Set<Position>();
   for (;;) {
-    // This also waits for the last victim to become a member again.
+    // This also waits until the previously killed node is a member again.
     const victim = await (protocol === 'chain' ? inChain(settings, due) : inRaft(settings));
     if (victim === null || enough.aborted) return;
     settings.outages.onKilled(performance.now(), victim.roles);
@@ -143,7 +143,7 @@ async function recovered({ outages, signal }: KillerSettings): Promise<void> {
 }
 
 async function healed(node: NodeProcess, signal: AbortSignal): Promise<void> {
-  await until(`${node.spec.id} serves again`, signal, async () => {
+  await until(`${node.spec.id} serves requests again`, signal, async () => {
     if (!(await node.started())) {
       const lastLines = (await node.exited())?.lastLines.join(' ') ?? '';
       throw new Error(`${node.spec.id} did not start: ${lastLines}`);

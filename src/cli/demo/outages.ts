@@ -1,6 +1,6 @@
 import type { Position } from './positions.ts';
 
-/** A role whose node blocks writes for a while when it is killed. */
+/** A node role. Killing a node with one of these roles blocks writes until failover ends. */
 export type Role = 'leader' | Position;
 
 /** Failover times by role of the killed node. A node with several roles counts for each. */

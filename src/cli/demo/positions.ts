@@ -8,15 +8,15 @@ export const POSITIONS = ['head', 'middle', 'tail', 'coordinator'] as const;
 /** One of `POSITIONS`. */
 export type Position = (typeof POSITIONS)[number];
 
-/** The positions of a member. */
+/** Returns the positions that node `id` holds in the chain, such as head and coordinator. */
 export function positionsOf(id: NodeId, { order, coordinator }: ChainView): readonly Position[] {
   const place = id === order[0] ? 'head' : id === order.at(-1) ? 'tail' : 'middle';
   return id === coordinator ? [place, 'coordinator'] : [place];
 }
 
 /**
- * Picks a random member with a position in `due`, and removes its positions from the set. Refills
- * the set when it is empty.
+ * Picks a random chain member to kill. `due` holds the positions that have not been killed in this
+ * round; the member's positions are removed from it, and it is refilled when empty.
  */
 export function drawMember(chain: ChainView, due: Set<Position>, random: Random): NodeId {
   if (due.size === 0) for (const position of POSITIONS) due.add(position);

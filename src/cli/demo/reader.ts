@@ -43,8 +43,8 @@ export async function runReader(settings: ReaderSettings): Promise<void> {
       const [total = NaN, money = NaN, missing = NaN] = results.map((rows) => rows[0]?.[0]);
       reads.done++;
       seen = Math.max(seen, total);
-      check(reads, total >= atLeast, `${url} saw ${total} writes when there were ${atLeast}`);
-      check(reads, money === MONEY_TOTAL, `${url} saw ${money} in all accounts`);
+      check(reads, total >= atLeast, `${url} saw ${total} writes, expected at least ${atLeast}`);
+      check(reads, money === MONEY_TOTAL, `${url} saw a wrong total balance of ${money}`);
       check(reads, missing === 0, `${url} did not see ${missing} acknowledged writes`);
     } catch {
       // A read may fail while the node is down or has no leader. Only wrong results are violations.

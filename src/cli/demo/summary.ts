@@ -60,7 +60,7 @@ function auditLines(audit: Audit | null): readonly string[] {
   if (audit === null) return [];
   return [
     line('acknowledged', String(audit.acknowledged)),
-    line('unknown', `${audit.unknown} (${audit.unknownFound} of them happened)`),
+    line('unknown', `${audit.unknown} (${audit.unknownFound} of them were applied)`),
     line('refused', String(audit.refused)),
     line('lost', String(audit.lost)),
     line('duplicated', String(audit.duplicated)),
@@ -72,7 +72,7 @@ function failoverText(timesMs: readonly number[]): string {
   const times = medianAndMax(timesMs);
   if (times === null) return 'never needed';
   const { medianMs, maxMs } = times;
-  return `${timesMs.length}, to the next write: median ${ms(medianMs)}, max ${ms(maxMs)}`;
+  return `${timesMs.length}, time to the next write: median ${ms(medianMs)}, max ${ms(maxMs)}`;
 }
 
 function line(name: string, value: string): string {

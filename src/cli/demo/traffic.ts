@@ -19,7 +19,7 @@ export interface WriterConnection extends AsyncDisposable {
 /** Every Nth write is an interactive transaction, with one request per statement. */
 const TRANSACTION_EVERY = 8;
 
-/** Connects a writer to a cluster; it begins at the first of the nodes. */
+/** Connects a writer to a cluster. The writer tries the first of `urls` first. */
 export function connectWriter(urls: readonly string[]): WriterConnection {
   const db = connect({ nodes: urls, timeoutMs: WRITE_MS });
   let count = 0;
@@ -35,7 +35,7 @@ export function connectWriter(urls: readonly string[]): WriterConnection {
 /**
  * Creates the tables. The batch is idempotent, so it is safe to retry.
  *
- * @throws {QuorliteError} when it cannot be done
+ * @throws {QuorliteError} if the tables cannot be created
  */
 export async function setUp(urls: readonly string[], signal: AbortSignal): Promise<void> {
   await using db = connect({ nodes: urls, timeoutMs: SETUP_MS });

@@ -78,7 +78,7 @@ function onExit(exit: NodeExit, nodes: readonly NodeProcess[], stop: AbortContro
   const node = nodes.find(({ spec }) => spec.id === exit.id);
   if (nodes.every(({ running }) => !running)) {
     say(exit.id, describeExit(exit));
-    console.error('quorlite: Cannot continue: no node is left');
+    console.error('quorlite: Cannot continue: all nodes have exited');
     stop.abort();
   } else {
     const again = node === undefined ? '' : ['node', ...nodeCommand(node.spec)].join(' ');
@@ -89,7 +89,7 @@ function onExit(exit: NodeExit, nodes: readonly NodeProcess[], stop: AbortContro
   }
 }
 
-/** Waits for the cluster, sets the protocol of `main`, and prints what to try. */
+/** Waits for the cluster, sets the protocol of database `main`, and prints example commands. */
 async function announce(
   nodes: readonly NodeProcess[],
   { protocol }: DevOptions,
@@ -161,7 +161,7 @@ function count(nodes: number): string {
 }
 
 function history(kept: boolean): string {
-  return kept ? '(as the last run left it)' : '(kept for the next run)';
+  return kept ? '(kept from the last run)' : '(kept for the next run)';
 }
 
 /** Returns a relative path if `directory` is inside the working directory. */

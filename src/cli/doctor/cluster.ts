@@ -15,7 +15,8 @@ export async function checkCluster(
   const given = options.user;
   const user = given && { ...given, password: given.password ?? (await askPassword(given.user)) };
   const destination = { ...options, user, url, discover: false };
-  const advice = 'Name a running member, and a --user or --token with the permission status.';
+  const advice =
+    'Use the URL of a running node, and a --user or --token with the "status" permission.';
   return attempt({ level: 'error', check: 'address', advice }, async () => {
     await using port = await connectTo(destination);
     const members = (await port.administration.nodes()).toSorted((a, b) =>
@@ -39,14 +40,21 @@ function checkMember(
   onObserved: (observation: Observation) => void,
 ): Promise<readonly Finding[]> {
   const advice =
-    "The node was not checked. Run this in the nodes' network, or correct --http-advertise.";
+    "The node was not checked. Run this command in the nodes' network, or fix --http-advertise.";
   return attempt({ level: 'warning', check: 'address', advice }, async () => {
     if (url === '')
-      return [judge('address', 'It serves no HTTP', [true, 'unknown', 'Enable HTTP to check it.'])];
+      return [
+        judge('address', 'The node has HTTP disabled', [
+          true,
+          'unknown',
+          'Enable HTTP to check it.',
+        ]),
+      ];
     await using port = await connectTo({ ...destination, url });
     const observation = await observe(port);
     const answering = observation.status.store.node_id;
-    if (answering !== id) throw new Error(`It advertises ${url}, but ${answering} answers there`);
+    if (answering !== id)
+      throw new Error(`The node advertises ${url}, but node ${answering} answers there`);
     onObserved(observation);
     return judgeNode(observation);
   });

@@ -7,11 +7,11 @@ import { flag } from '../options/value.ts';
 import { type ServeOptions, serveOptions } from '../serve/options.ts';
 import { report, type ReportOptions } from './finding.ts';
 
-const EXIT = 'Exits with 1 if it finds an error, or with --strict a warning.\n';
+const EXIT = 'Exits with 1 if it finds an error. With --strict, warnings count as errors.\n';
 
 const reportOptions: OptionTable<ReportOptions> = {
   json: option(flag(), { about: 'print the findings as JSON', default: 'false' }),
-  strict: option(flag(), { about: 'exit with 1 after a warning, too', default: 'false' }),
+  strict: option(flag(), { about: 'also exit with 1 on warnings', default: 'false' }),
 };
 
 /** Adds `quorlite doctor`; `argument` describes the URL of a cluster. */
@@ -26,7 +26,7 @@ export function addDoctorCommands(
     {
       name: 'node',
       summary: 'Check this machine and the options of a node before it starts.',
-      notes: `Run it as the node's user, with the flags, variables and file of \`serve\`.\n${EXIT}`,
+      notes: `Run it as the node's system user, with the same configuration as \`serve\`.\n${EXIT}`,
       argument: null,
       options: { ...reportOptions, ...serveOptions },
       envPrefix: 'QUORLITE_',
@@ -39,7 +39,7 @@ export function addDoctorCommands(
     {
       name: 'cluster',
       summary: 'Check every node of a running cluster.',
-      notes: `Changes nothing. Needs the permission status.\n${EXIT}`,
+      notes: `Changes nothing. Needs the "status" permission.\n${EXIT}`,
       argument,
       options: { ...reportOptions, ...accessOptions },
       envPrefix: 'QUORLITE_DOCTOR_',

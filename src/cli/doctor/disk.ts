@@ -3,15 +3,16 @@ import { formatMs } from '../bench/table.ts';
 import { type Finding, judge } from './finding.ts';
 
 const MIB = 2 ** 20;
-/** The journal's first files and the reserve below which a node refuses writes need about this. */
+/** Minimum free space: the first journal files, plus the reserve needed to accept writes. */
 const FREE_BYTES_MIN = 128 * MIB;
 const FREE_BYTES_LOW = 1024 * MIB;
-/** Every write waits for a sync. An SSD needs a fraction of this. */
+/** Disk syncs slower than this cause a warning, because every write waits for a sync. */
 const SYNC_MS_SLOW = 25;
 
-/** Judges the free space of a data directory. */
+/** Checks that the data directory has enough free space. */
 export function judgeSpace(freeBytes: number): Finding {
-  const advice = 'Enlarge the volume or remove other files. A full disk refuses writes.';
+  const advice =
+    'Enlarge the volume or remove other files. A node with a full disk rejects writes.';
   return judge(
     'space',
     `${Math.floor(freeBytes / MIB).toLocaleString('en-US')} MiB are free`,
@@ -20,12 +21,16 @@ export function judgeSpace(freeBytes: number): Finding {
   );
 }
 
-/** Judges the typical duration of a sync. */
+/** Checks that the typical disk sync is neither too slow nor implausibly fast. */
 export function judgeSync(syncMs: number): Finding {
   return judge(
     'disk',
-    `A sync takes ${formatMs(syncMs)} ms`,
+    `A disk sync takes ${formatMs(syncMs)} ms`,
     [syncMs > SYNC_MS_SLOW, 'warning', 'Every write waits this long. Put --data on a local SSD.'],
-    [syncMs < DISK_MS_MIN, 'warning', 'This is too fast to be durable. Put --data on a disk.'],
+    [
+      syncMs < DISK_MS_MIN,
+      'warning',
+      'Syncs this fast cannot be reaching a disk. Put --data on persistent storage.',
+    ],
   );
 }

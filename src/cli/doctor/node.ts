@@ -28,7 +28,7 @@ export async function checkNode(options: ServeOptions): Promise<readonly Finding
   const steps = [
     ['configuration', checkOptions, 'Correct this option or file, and run the check again.'],
     ['data', checkData, 'Check --data, the owner of its files, and the version of quorlite.'],
-    ['disk', checkDisk, 'Give --data a directory with free space that this user may write to.'],
+    ['disk', checkDisk, 'Set --data to a directory that has free space and is writable.'],
   ] as const;
   const findings = [judge('version', `quorlite ${VERSION} runs on Node.js ${process.version}`)];
   for (const [check, run, advice] of steps) {
@@ -79,7 +79,7 @@ function checkData({ data, id }: ServeOptions): readonly Finding[] {
     judge('data', `${data} belongs to node ${nodeId}`, [
       id !== null && id !== nodeId,
       'error',
-      `Use --id ${nodeId}, or another directory as --data.`,
+      `Use --id ${nodeId}, or set --data to another directory.`,
     ]),
   ];
 }
@@ -100,8 +100,13 @@ function checkClock(): Finding {
     timeout: TIMEDATECTL_MS,
   });
   if (status !== 0) {
-    const advice = 'After the start, compare the clocks with `quorlite doctor cluster`.';
-    return { level: 'unknown', check: 'clock', message: 'timedatectl gives no answer', advice };
+    const advice = 'Once the node runs, compare the clocks with `quorlite doctor cluster`.';
+    return {
+      level: 'unknown',
+      check: 'clock',
+      message: 'Cannot read the clock status from timedatectl',
+      advice,
+    };
   }
   const isSynchronized = stdout.includes('=yes');
   return judge('clock', `The clock is ${isSynchronized ? '' : 'not '}synchronized`, [

@@ -9,17 +9,17 @@ interface Status {
   readonly store: { readonly node_id: string; readonly election_timeout: string };
 }
 
-/** What one node says about itself. */
+/** The status, metrics and clock offset collected from one node. */
 export interface Observation {
   readonly status: Status;
   /** The text of `/metrics`. */
   readonly metrics: string;
-  /** Its clock minus this machine's. The error is at most half of the round trip. */
+  /** The node's clock minus this machine's clock, accurate to half of the round-trip time. */
   readonly offsetMs: number;
   readonly roundTripMs: number;
 }
 
-/** Asks the only node of `port`, without retries. @throws {Error} if it does not answer */
+/** Fetches one node's status and metrics, without retries. @throws {Error} on failure */
 export async function observe(port: HttpPort): Promise<Observation> {
   const metrics = await get(port, '/metrics');
   const sentMs = Date.now();

@@ -6,7 +6,7 @@ import { type Observation, samplesOf } from './observe.ts';
 /** Replication does not need equal clocks, but `datetime('now')` and certificates do. */
 const OFFSET_MS_MAX = 1000;
 
-/** Judges the members of a cluster, as one of them sees them. */
+/** Checks the quorum, reachability and versions in one node's list of cluster members. */
 export function judgeMembers(members: readonly NodeInfo[]): readonly Finding[] {
   const voters = members.filter(({ voter }) => voter);
   const reached = voters.filter(({ reachable }) => reachable).length;
@@ -15,12 +15,16 @@ export function judgeMembers(members: readonly NodeInfo[]): readonly Finding[] {
     judge(
       'quorum',
       `${reached} of ${voters.length} voters are reachable`,
-      [voters.length === 0, 'error', 'The node is in no cluster. Check --join, and read its log.'],
-      [2 * reached <= voters.length, 'error', `Start the others. ${runbook('NoLeader')}`],
+      [
+        voters.length === 0,
+        'error',
+        'The node has not joined a cluster. Check --join and the node log.',
+      ],
+      [2 * reached <= voters.length, 'error', `Start the other voters. ${runbook('NoLeader')}`],
       [
         2 * (reached - 1) <= voters.length,
         'warning',
-        'The next failure stops the cluster. Keep three or five voters running.',
+        'One more node failure will stop the cluster. Keep three or five voters running.',
       ],
     ),
     ...members
@@ -40,56 +44,66 @@ export function judgeMembers(members: readonly NodeInfo[]): readonly Finding[] {
   ];
 }
 
-/** Judges what a node says about itself. */
+/** Checks one node's metrics and clock offset. */
 export function judgeNode({ metrics, offsetMs, roundTripMs }: Observation): readonly Finding[] {
   const one = (name: string): number => samplesOf(metrics, name)[0]?.value ?? 0;
   if (one('members') === 0) {
-    return [judge('quorum', 'It is in no cluster', [true, 'error', 'Check --join and its log.'])];
+    return [
+      judge('quorum', 'The node has not joined a cluster', [
+        true,
+        'error',
+        'Check --join and the node log.',
+      ]),
+    ];
   }
   const syncs = one('journal_sync_duration_seconds_count');
   const [connected, others] = [one('members_connected'), one('members') - 1];
   const offset = `${Math.round(offsetMs)} ± ${Math.ceil(roundTripMs / 2)} ms`;
   const problems = [
-    judge('space', 'It refuses writes', [
+    judge('space', 'The node rejects writes because its disk is almost full', [
       one('disk_low') > 0,
       'error',
       `Free some space. ${runbook('DiskFull')}`,
     ]),
-    judge('address', `It is connected to ${connected} of ${others} other members`, [
+    judge('address', `The node is connected to ${connected} of ${others} other members`, [
       connected < others,
       'warning',
-      `Check those nodes and the firewall. ${runbook('MemberMissing')}`,
+      `Check the disconnected members and the firewall. ${runbook('MemberMissing')}`,
     ]),
     ...samplesOf(metrics, 'raft_has_leader').map(({ database, value }) =>
-      judge('leader', `It knows no leader of ${database}`, [
+      judge('leader', `The node knows no leader of database ${database}`, [
         value === 0,
         'error',
         `Start a majority of the voters. ${runbook('NoLeader')}`,
       ]),
     ),
     ...samplesOf(metrics, 'chain_members_missing').map(({ database, value }) =>
-      judge('chain', `The chain of ${database} lacks ${value} of its members`, [
+      judge('chain', `The chain of database ${database} is missing ${value} of its members`, [
         value > 0,
         'warning',
-        `Start them, or change the chain. ${runbook('ChainMemberMissing')}`,
+        `Start the missing nodes, or reconfigure the chain. ${runbook('ChainMemberMissing')}`,
       ]),
     ),
   ];
   return [
     judgeSpace(one('disk_free_bytes')),
     syncs === 0
-      ? judge('disk', 'It has not synced yet', [true, 'unknown', 'Check again after a write.'])
+      ? judge('disk', 'The node has not synced to disk yet', [
+          true,
+          'unknown',
+          'Check again after a write.',
+        ])
       : judgeSync((1000 * one('journal_sync_duration_seconds_sum')) / syncs),
-    judge('clock', `Its clock differs from this machine's by ${offset}`, [
+    judge('clock', `The node's clock differs from this machine's by ${offset}`, [
       Math.abs(offsetMs) - roundTripMs / 2 > OFFSET_MS_MAX,
       'warning',
-      'Synchronize both machines with NTP.',
+      'Synchronize the clocks of both machines with NTP.',
     ]),
     ...problems.filter(({ level }) => level !== 'ok'),
   ];
 }
 
-/** Judges the settings that should be the same on all nodes. */
+/** Checks the settings that should be the same on all nodes. */
 export function judgeSettings(nodes: readonly Observation[]): readonly Finding[] {
   const all = nodes.map(({ status }) => status);
   const timeouts = all.map(({ store }) => [store.node_id, store.election_timeout] as const);

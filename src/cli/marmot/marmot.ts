@@ -48,7 +48,7 @@ export async function marmot(given: readonly string[]): Promise<number> {
   for (const line of exposuresOf(settings)) console.error(line);
   const sidecar = sidecarOf(options, logger);
   const key = process.env['AUTH_KEY'] ?? '';
-  if (key === '') logger.info?.('The control pane refuses all requests: AUTH_KEY is not set');
+  if (key === '') logger.info?.('The HTTP control pane refuses all requests: AUTH_KEY is not set');
   const pane = new ControlPane({ key, path: pathOf(options) });
   await pane.listen(options.pane);
   try {
@@ -69,7 +69,7 @@ export function optionsOf(given: readonly string[]): SidecarOptions & { readonly
   if (unknown !== undefined)
     throw new QuorliteError(
       'configuration',
-      `Cannot use ${unknown}: the flags are -${known.join(', -')}`,
+      `Cannot use ${unknown}: the valid flags are -${known.join(', -')}`,
     );
   const texts: Record<string, string> = {
     db: path.join(tmpdir(), 'marmot.db'),
@@ -97,10 +97,10 @@ export function optionsOf(given: readonly string[]): SidecarOptions & { readonly
   return {
     ...options,
     id: String(nodeId),
-    // Nodes on one machine share the default of -raft-path.
+    // Use a subdirectory per node, because nodes on one machine share the default -raft-path.
     data: path.join(options.data, `node-${nodeId}`),
     peerAdvertise: self,
-    // If the list names members of a running cluster, the node joins it instead of bootstrapping.
+    // If -bootstrap lists members of a running cluster, the node joins that cluster instead.
     bootstrapExpect: join.length === 0 ? options.bootstrapExpect : new Set([...join, self]).size,
     logLevel: options.verbose ? 'debug' : options.logLevel,
   };
@@ -110,7 +110,7 @@ function ownAddress(bind: string, join: readonly string[]): string {
   if (join.length === 0) return `${hostname()}:${parseAddress(bind)?.port}`;
   throw new QuorliteError(
     'configuration',
-    `Cannot tell other nodes to connect to ${bind}: give -bind the address that they have in ` +
-      '-bootstrap, or add this node to its own -bootstrap',
+    `Cannot tell other nodes to connect to ${bind}: set -bind to this node's address in their ` +
+      '-bootstrap list, or add this node to its own -bootstrap list',
   );
 }

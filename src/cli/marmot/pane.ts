@@ -23,7 +23,7 @@ type Databases = StartedNode['databases'];
 interface Call {
   readonly databases: Databases;
   readonly request: IncomingMessage;
-  /** The application's file. */
+  /** The path of the application's SQLite file. */
   readonly path: string;
   /** The shard number from the URL. Marmot calls a shard a cluster, and counts from 1. */
   readonly cluster: number;
@@ -95,11 +95,11 @@ export class ControlPane {
       if (found !== undefined)
         return [200, await handle({ databases, request, path, cluster: Number(cluster), node })];
     }
-    return [404, 'The routes are /start, /move, /add, /shuffle, /info and /restore'];
+    return [404, 'Unknown path. The routes are /start, /move, /add, /shuffle, /info and /restore'];
   }
 }
 
-/** All nodes take part in all shards, so mode and members do not matter. */
+/** Handles /start. Ignores the requested mode and members: all nodes belong to all shards. */
 async function start({ databases, cluster }: Call): Promise<true> {
   if (cluster < 1 || cluster > SHARDS_MAX)
     throw new Error(`Clusters are numbered from 1 to ${SHARDS_MAX}`);
@@ -109,7 +109,7 @@ async function start({ databases, cluster }: Call): Promise<true> {
 
 async function move({ databases, cluster, node }: Call): Promise<true> {
   if (!(await candidatesOf(databases)).includes(node))
-    throw new Error(`Node ${node} is not a voter that can be reached`);
+    throw new Error(`Node ${node} is unreachable or is not a voter`);
   await databases.configure(shardName(cluster - 1), { shardLeader: node }, STEP_MS);
   await spreadNow(databases);
   return true;

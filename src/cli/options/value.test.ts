@@ -53,7 +53,7 @@ test('count() takes whole numbers in its range only', () => {
 test('nodeId() takes names that are safe in paths and messages', () => {
   assert.equal(nodeId().parse('n1'), 'n1');
   assert.equal(nodeId().parse('db-1.example.com'), 'db-1.example.com');
-  refuses(nodeId(), ['', '-n1', '.', '../x', 'n 1', 'ñ', 'x'.repeat(64)], /up to 63 letters/);
+  refuses(nodeId(), ['', '-n1', '.', '../x', 'n 1', 'ñ', 'x'.repeat(64)], /up to 63 characters/);
 });
 
 test('oneOf() lists the valid values in its error', () => {

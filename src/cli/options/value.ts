@@ -150,7 +150,7 @@ export function nodeId(): ValueType<string> {
     parse(value) {
       if (ID.test(value)) return value;
       throw new ValueError(
-        'an id is up to 63 letters, digits, dots, dashes and underscores, such as n1',
+        'an id is up to 63 characters (letters, digits, dots, dashes, underscores), such as n1',
       );
     },
   };

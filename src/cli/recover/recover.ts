@@ -12,7 +12,7 @@ export async function recover(options: RecoverOptions): Promise<number> {
   const survivor = await openSurvivor(data, logger);
   try {
     if (!json) process.stdout.write(describe(survivor));
-    const isWanted = !dryRun && (yes || (!json && (await confirm('Make the new cluster?'))));
+    const isWanted = !dryRun && (yes || (!json && (await confirm('Create the new cluster?'))));
     const cluster: ClusterId | null = isWanted ? await survivor.makeCluster() : null;
     if (json) process.stdout.write(toJson(survivor, cluster));
     else process.stdout.write(cluster === null ? NOTHING_DONE : done(survivor.id, cluster));

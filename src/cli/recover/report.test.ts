@@ -25,7 +25,7 @@ test('describe() lists each database with its last entry and what is wrong with 
   assert.match(text, /^new +0 +0 {2}this node has no copy: the database will be empty$/m);
   assert.match(text, /^shop +3 +9 {2}entries may be missing: a hole$/m);
   assert.match(text, /^\(number 4\) +3 +5 {2}CANNOT BE USED: no copy$/m);
-  assert.match(text, /^It refuses the others \(n2, n3\)/m);
+  assert.match(text, /^It rejects the other nodes \(n2, n3\)/m);
 });
 
 test('toJson() includes the databases and the id of the new cluster', () => {

@@ -22,12 +22,12 @@ export function describe({ id, cluster, members, databases }: Found): string {
 
 ${lines.join('\n')}
 
-Later entries are lost, also acknowledged ones, if only other nodes have them. Compare all nodes
-that are left: run this with --dry-run on each, and recover only the one with the newest log (the
-higher term; with equal terms the higher entry).
+Log entries that only other nodes have will be lost, even acknowledged ones. Run this command
+with --dry-run on every surviving node, and recover only the one with the newest log (the
+highest term; if the terms are equal, the highest last entry).
 
 Do this only when a majority of the nodes is lost for good. The new cluster is node ${id} alone.
-It refuses the others (${others || 'none'}), which can only join with empty data directories.
+It rejects the other nodes (${others || 'none'}), which can only join with empty data directories.
 
 `;
 }

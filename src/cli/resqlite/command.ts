@@ -12,7 +12,7 @@ The client, without -nodes:
   -batch=FILE          execute the file and exit; stop at the first error
   -interactive         show the prompt after -batch
 
-There are no users and no encryption. See docs/resqlite.md.
+There is no login and no encryption. See docs/resqlite.md.
 `;
 
 /** Adds `resqlite`, which takes Go-style flags. */

@@ -13,7 +13,7 @@ const CLIENT_FLAGS = ['server', 'batch', 'interactive'];
 
 type Flags = ReadonlyMap<string, string>;
 
-/** `quorlite resqlite`: a node with `-nodes`, otherwise the client. Resolves with the exit code. */
+/** `quorlite resqlite`: runs a node if -nodes is set, else the client. Returns the exit code. */
 export async function resqlite(given: readonly string[]): Promise<number> {
   const { flags, rest } = parseArguments(given, (name) => name === 'interactive');
   const known = flags.has('nodes') ? NODE_FLAGS : CLIENT_FLAGS;
@@ -44,7 +44,7 @@ async function runNode(flags: Flags, signal: AbortSignal): Promise<number> {
   const { startServer } = await import('../../resqlite/server.ts');
   const server = await startServer({
     address,
-    // If the list names members of a running cluster, the node joins it instead of bootstrapping.
+    // If -nodes lists members of a running cluster, the node joins that cluster instead.
     founders: nodes,
     directory: flags.get('data') ?? `resqlite-${parseAddress(address)?.port}`,
     functions: flags.get('functions') ?? null,

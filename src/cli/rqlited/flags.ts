@@ -39,8 +39,8 @@ const SWITCHES: ReadonlySet<string> = new Set([
   'write-queue-tx',
 ]);
 
-const EXPORT = 'Let the collector read GET /metrics';
-const PROFILE = 'Ask a running node: GET /debug/pprof';
+const EXPORT = 'Configure your metrics collector to scrape GET /metrics';
+const PROFILE = 'Request a profile from a running node: GET /debug/pprof';
 
 /** The flags of rqlited 10, and how each is handled. */
 const FLAGS: Readonly<Record<string, Flag>> = {

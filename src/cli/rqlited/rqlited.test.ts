@@ -50,8 +50,8 @@ test("rqlited's flags become the settings of a node", () => {
 test('exposuresOf() warns about ports that bypass authentication', () => {
   const said = (line: string): string => exposuresOf(settings(line)).join('\n');
   assert.equal(said('/data'), '');
-  assert.match(said('-auth users.json /data'), /reaches localhost:4002 can read and change every/);
-  assert.match(said('-raft-addr 10.0.0.1:4002 /data'), /reaches 10\.0\.0\.1:4002 can read/);
+  assert.match(said('-auth users.json /data'), /reaches localhost:4002 can pose as a node/);
+  assert.match(said('-raft-addr 10.0.0.1:4002 /data'), /reaches 10\.0\.0\.1:4002 can pose/);
   const tls = '-node-cert c -node-key k -node-ca-cert a -node-verify-client';
   assert.equal(said(`-auth users.json ${tls} /data`), '');
 });

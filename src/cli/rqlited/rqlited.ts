@@ -163,14 +163,14 @@ export function exposuresOf(settings: NodeSettings): readonly string[] {
   const lines: string[] = [];
   if (http !== null && !isLoopback(http.listen) && auth === null) {
     lines.push(
-      `quorlite: Anybody who reaches ${http.listen} can read and change everything: see -auth`,
+      `quorlite: Anybody who reaches ${http.listen} can read and change all data: see -auth`,
     );
   }
   // Requests forwarded by peers are trusted, so an open peer port bypasses user authentication.
   const matters = peerAddress !== null && (!isLoopback(peerAddress) || auth !== null);
   if (matters && !provesNodes(settings)) {
     lines.push(
-      `quorlite: Anybody who reaches ${peerAddress} can read and change everything as a node, ` +
+      `quorlite: Anybody who reaches ${peerAddress} can pose as a node and access all data ` +
         'without logging in: give all nodes the same QUORLITE_CLUSTER_SECRET',
     );
   }

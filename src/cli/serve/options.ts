@@ -148,7 +148,7 @@ export const serveOptions: OptionTable<ServeOptions> = {
   }),
   bootstrapExpect: option(count({ min: 0, max: NODES_MAX }), {
     group: CLUSTER,
-    about: 'form a new cluster of this many nodes (this one and --join); 0: join one, or run alone',
+    about: 'number of nodes that form a new cluster; 0: join an existing cluster, or run alone',
     default: '0',
   }),
   peerTransport: option(oneOf(TRANSPORT_NAMES), {
@@ -273,7 +273,7 @@ export const serveOptions: OptionTable<ServeOptions> = {
   }),
   cdcConfig: optional(text('url|stdout|file'), {
     about:
-      'where to send row changes of the database main, as in rqlite; set it on all nodes. The ' +
+      'where to send row changes of database "main", as in rqlite; set it on all nodes. The ' +
       'database setting "sinks" has more options',
   }),
   electionTimeout: option(duration({ min: '20ms', max: '10m' }), {

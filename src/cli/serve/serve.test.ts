@@ -54,8 +54,8 @@ test('serve accepts certificates from a private CA instead of a secret', () => {
 });
 
 test('serve rejects incomplete TLS options', () => {
-  refuses({ httpCert: 'a.crt' }, /both a certificate and its key, --http-cert and --http-key$/);
-  refuses({ peerVerifyName: 'a' }, /both a certificate and its key, --peer-cert and --peer-key$/);
+  refuses({ httpCert: 'a.crt' }, /its key are required \(--http-cert and --http-key\)$/);
+  refuses({ peerVerifyName: 'a' }, /its key are required \(--peer-cert and --peer-key\)$/);
   const http = { httpCert: 'a.crt', httpKey: 'a.key', httpVerifyCommonName: 'app' };
   refuses(http, /common name app: client certificates are off; also set --http-verify-client$/);
   check({ ...http, httpVerifyClient: 'true' });
@@ -66,7 +66,7 @@ test('serve requires several heartbeats in an election timeout', () => {
 });
 
 test('serve requires --join with --bootstrap-expect', () => {
-  refuses({ bootstrapExpect: '3' }, /peer addresses of the nodes as --join$/);
+  refuses({ bootstrapExpect: '3' }, /needs --join with the peer addresses of the nodes$/);
 });
 
 test('serve requires users when remote clients can connect', () => {

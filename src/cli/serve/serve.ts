@@ -127,7 +127,7 @@ function serversOf(options: ServeOptions): Pick<NodeSettings, 'http' | 'grpc'> {
   const { grpc: listen, grpcAdvertise: advertise } = options;
   if (listen !== null) return { http, grpc: { ...http, listen, advertise } };
   if (advertise === null) return { http };
-  throw new QuorliteError('configuration', 'Cannot use --grpc-advertise: give --grpc, too');
+  throw new QuorliteError('configuration', 'Cannot use --grpc-advertise without --grpc');
 }
 
 /** Rejects invalid combinations of `--join`, `--discovery` and `--bootstrap-expect`. */
@@ -137,9 +137,9 @@ function checkJoinOptions({ bootstrapExpect, join, discovery }: ServeOptions): v
   };
   if (discovery === null) {
     if (bootstrapExpect > 1 && join.length === 0)
-      refuse('--bootstrap-expect: give the peer addresses of the nodes as --join');
+      refuse('--bootstrap-expect: it needs --join with the peer addresses of the nodes');
   } else if (join.length > 0) {
-    refuse('--join and --discovery together: both say where the nodes are');
+    refuse('--join and --discovery together: choose one way to find the other nodes');
   } else if (bootstrapExpect > 0 && discovery.endsWith('-kv')) {
     refuse(
       `--bootstrap-expect with ${discovery}: one node creates the cluster and the others join it`,

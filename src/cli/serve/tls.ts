@@ -45,6 +45,6 @@ function withPair<T extends Readonly<Record<string, string | boolean | null>>>(
   const given = [cert, key, ...Object.values(rest)];
   if (given.every((value) => value === null || value === false)) return null;
   const flags = `--${kind}-cert and --${kind}-key`;
-  const text = `Cannot use TLS: give both a certificate and its key, ${flags}`;
+  const text = `Cannot use TLS: both a certificate and its key are required (${flags})`;
   throw new QuorliteError('configuration', text);
 }

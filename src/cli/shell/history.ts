@@ -56,7 +56,7 @@ function readLines(file: string): string[] {
   }
 }
 
-/** Makes the file private and cuts it to its limit; false when it cannot be written. */
+/** Makes the history file private and trims old entries. Returns false if it is not writable. */
 function prepare(file: string, lines: readonly string[]): boolean {
   try {
     mkdirSync(path.dirname(file), { recursive: true, mode: PRIVATE.directory });

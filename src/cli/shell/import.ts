@@ -38,7 +38,7 @@ export async function importCsv(
         continue;
       }
       if (fields.length !== width) {
-        const text = `line ${line} has ${fields.length} fields, and the table ${width} columns`;
+        const text = `line ${line} has ${fields.length} fields, but the table has ${width} columns`;
         throw new QuorliteError('invalid-request', text);
       }
       const values = fields.map(literal).join(', ');

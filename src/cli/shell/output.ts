@@ -3,7 +3,7 @@ import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { messageOf, QuorliteError } from '../../base/errors.ts';
 import type { Progress } from '../progress.ts';
 
-/** Where a session writes: to the standard output, or to a file for a while. */
+/** The output of a shell session: standard output, or a file set by `.output` or `.once`. */
 export class Output {
   /** The current output file, or null for standard output. */
   file: string | null = null;

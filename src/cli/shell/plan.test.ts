@@ -97,6 +97,6 @@ test('ScriptPlan rejects an unmatched BEGIN or COMMIT', () => {
   };
   refused(['INSERT', 'COMMIT'], 2, /no transaction is active/);
   refused(['ROLLBACK'], 1, /no transaction is active/);
-  refused(['BEGIN', 'INSERT', 'BEGIN'], 3, /within the one of line 1/);
+  refused(['BEGIN', 'INSERT', 'BEGIN'], 3, /within the transaction begun on line 1/);
   refused(['INSERT', 'BEGIN', 'INSERT'], 2, /has no COMMIT, so none of its statements were sent/);
 });

@@ -125,7 +125,7 @@ export class ScriptPlan {
       case 'begin':
         throw new ScriptError(
           statement.line,
-          `cannot start a transaction within the one of line ${begin.line}`,
+          `cannot start a transaction within the transaction begun on line ${begin.line}`,
         );
       case 'commit':
         this.abandon();

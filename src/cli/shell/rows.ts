@@ -78,7 +78,7 @@ function formatSeparated({ columns, rows }: RowSet, format: Separated): string {
   return all.map((fields) => `${fields.join(separator)}\n`).join('');
 }
 
-/** RFC 4180 with line feeds; NULL is an empty field, an empty text is `""`. */
+/** Quotes a CSV field (RFC 4180). An empty string becomes `""`, because NULL is an empty field. */
 function csvField(text: string): string {
   return text === '' || /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }
@@ -93,7 +93,7 @@ function formatLiterals(
   return [...names, ...lines].map((line) => `${line}\n`).join('');
 }
 
-/** One object per line in an array; integers of any size stay digits. */
+/** Formats rows as a JSON array with one object per line. Large integers keep all digits. */
 function formatJson({ columns, rows }: RowSet): string {
   const objects = rows.map((row) => {
     const members = columns.map((name, at) => `${JSON.stringify(name)}:${jsonOf(row[at] ?? null)}`);

@@ -131,7 +131,7 @@ function placed(error: unknown, statements: readonly PlacedStatement[]): ScriptE
   if (!unknown) return new ScriptError(first, messageOf(error));
   const which =
     statements.length === 1
-      ? 'this statement may or may not have happened'
+      ? 'this statement may or may not have been applied'
       : `the ${statements.length} statements up to line ${last} were applied fully or not at all`;
   return new ScriptError(first, `the outcome is unknown: ${which} (${messageOf(error)})`);
 }

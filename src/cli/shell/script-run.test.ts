@@ -134,7 +134,7 @@ test('runScript() reports an unknown outcome', async () => {
   const single = new FakeCluster();
   single.lost = { request: 1, error };
   const { error: message } = await run('INSERT 1;', single);
-  assert.match(message ?? '', /this statement may or may not have happened/);
+  assert.match(message ?? '', /this statement may or may not have been applied/);
 });
 
 test('runScript() prints the rows of statements that read', async () => {

@@ -9,9 +9,9 @@ export function addSidecarCommands(program: Command, onExit: (code: number) => v
     program,
     {
       name: 'sidecar',
-      summary: 'Replicate the SQLite file of an unchanged application.',
+      summary: 'Replicate the SQLite file of an unmodified application.',
       notes:
-        'Run one beside the application on each machine; they form a cluster as with serve.\n' +
+        'Run a sidecar beside the application on each machine. It takes the options of serve.\n' +
         'Every machine may write, and the last write of a row wins. See docs/sidecar.md.\n',
       argument: null,
       options: sidecarOptions,

@@ -56,8 +56,8 @@ export const sidecarOptions: OptionTable<SidecarOptions> = {
     default: 'false',
   }),
   ...serveOptions,
-  // No client waits for an election here, and fewer heartbeats leave the processor to the
-  // application. A leader whose process dies is still replaced without that timeout.
+  // Slower than the defaults of `serve`: the application never waits for an election, and fewer
+  // heartbeats use less CPU. A leader whose process dies is replaced before the election timeout.
   electionTimeout: withDefault(serveOptions.electionTimeout, '3s'),
   heartbeat: withDefault(serveOptions.heartbeat, '1s'),
 };

@@ -42,7 +42,7 @@ export async function resumeTable(options: ResumeOptions, name: string): Promise
   if (options.keep === null)
     throw new QuorliteError(
       'configuration',
-      `Cannot resume ${name}: give --keep cluster or --keep local`,
+      `Cannot resume ${name}: specify --keep cluster or --keep local`,
     );
   const isDone = await resume(pathOf(options), name, options.keep);
   console.log(
@@ -58,6 +58,6 @@ export function pathOf({ db }: { readonly db: string | null }): string {
   if (db !== null) return db;
   throw new QuorliteError(
     'configuration',
-    "Cannot start: give the application's SQLite file as --db",
+    "Cannot start: set --db to the application's SQLite file",
   );
 }

@@ -42,7 +42,7 @@ const RIGHTS_COMMANDS: readonly CommandSpec<UserOptions>[] = [
     ...COMMON,
     name: 'add',
     summary: 'Create a user, prompting for the password.',
-    notes: `Once a user exists, clients must log in. The first needs --allow all.\n${RIGHTS_NOTES}`,
+    notes: `The first user needs --allow all. After that, clients must log in.\n${RIGHTS_NOTES}`,
     options: userOptions,
     run: async (options, name) => (await import('./users.ts')).add(options, name ?? ''),
   },

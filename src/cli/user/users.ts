@@ -32,7 +32,7 @@ export function add(options: UserOptions, name: string): Promise<number> {
     const password = await passwordFor(name, options.password ?? usual);
     process.stdout.write(describeUser(await users.add(name, { ...rights, ...password })));
     if (isFirst)
-      process.stdout.write('It is the first user: from now on everybody has to log in.\n');
+      process.stdout.write('This is the first user: from now on, all clients must log in.\n');
   });
 }
 
@@ -87,7 +87,7 @@ export function rightsIn({
   tables,
 }: Pick<UserOptions, 'allow' | 'db' | 'tables'>): UserFields {
   if (tables !== null && db === null)
-    throw refusal('--tables without --db: specify their database');
+    throw refusal('--tables without --db: specify the database of the tables');
   if (allow === null) {
     if (db !== null) throw refusal('--db without --allow: specify the permissions');
     return {};

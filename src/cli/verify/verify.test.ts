@@ -31,5 +31,5 @@ test('judge() says which node cannot answer, and why', () => {
   const { equal, text } = judge({ index: 7, nodes: [node('n1', 'aa'), node('n2', null, 'down')] });
   assert.equal(equal, false);
   assert.match(text, /^n2 {2}http:\/\/n2 {2}cannot answer: down$/m);
-  assert.match(text, /1 of the nodes could not answer; the others are equal\./);
+  assert.match(text, /1 of the nodes could not answer; the others hold the same data\./);
 });

@@ -33,6 +33,6 @@ export function judge({ index, nodes }: Verification): {
 function conclusion(equal: boolean, hashes: number, silent: number): string {
   if (equal) return 'All nodes hold the same data.';
   if (hashes > 1) return 'THE NODES DIFFER.';
-  if (silent > 0) return `${silent} of the nodes could not answer; the others are equal.`;
+  if (silent > 0) return `${silent} of the nodes could not answer; the others hold the same data.`;
   return 'No node answered.';
 }

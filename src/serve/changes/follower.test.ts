@@ -54,7 +54,7 @@ test('GET /db/changes reports invalid requests with an HTTP status', async () =>
   await using setup = await setUp();
   const wrong = await get(setup, '/db/changes?since=now');
   assert.equal(wrong.status, 400);
-  assert.match(wrong.text, /since must be a transaction id, such as 812 or 812.1, not now/);
+  assert.match(wrong.text, /"since" must be a transaction id, such as 812 or 812.1, not now/);
   const records = await get(setup, '/db/changes?format=records&since=9');
   assert.deepEqual([records.status, records.text], [200, '']);
 });

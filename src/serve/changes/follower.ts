@@ -49,7 +49,7 @@ export class Follower {
     const { since, tables } = followed;
     const start = since === '' ? { index: 0, count: 0 } : parsePosition(since);
     if (start === null) {
-      const text = `since must be a transaction id, such as 812 or 812.1, not ${since}`;
+      const text = `"since" must be a transaction id, such as 812 or 812.1, not ${since}`;
       throw new QuorliteError('invalid-request', text);
     }
     this.#followed = followed;

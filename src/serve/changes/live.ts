@@ -21,7 +21,7 @@ const READ_MS = 10_000;
 const WAITING_MAX = 1000;
 const WAITING_BYTES_MAX = 33_554_432;
 
-/** Clients send no parameters. */
+/** Live queries from HTTP clients, which cannot bind SQL parameters. */
 type Queries = LiveQueries<readonly string[]>;
 
 /** The live queries of each database, shared by all clients of this node. */

@@ -68,7 +68,10 @@ export class ChangeSockets {
     const { parameters, error } = parseParameters(target.query);
     if (parameters === undefined) throw new QuorliteError('invalid-request', error);
     if (parameters.query !== null)
-      throw new QuorliteError('invalid-request', 'live queries need server-sent events');
+      throw new QuorliteError(
+        'invalid-request',
+        'live queries need server-sent events, not a WebSocket',
+      );
     const { since, tables, database: named } = parameters;
     const name = named ?? (namespace || MAIN);
     const sender = senderOf(request);

@@ -34,7 +34,8 @@ export type Call = EventEmitter &
 const FORMAT = formatToNumber({ ...PLAIN_FORMAT, protocol: 'typed' });
 
 /**
- * Finds the database `named` for `call`. If `named` is empty, the call's metadata names it.
+ * Finds the database of a gRPC call. `named` is the database name in the request; if it is empty,
+ * the name comes from the call's metadata.
  *
  * @throws {QuorliteError} `unauthorized`, `unknown-database`
  */

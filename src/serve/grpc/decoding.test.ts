@@ -23,7 +23,7 @@ after(async () => {
   await listener.stop(0);
 });
 
-/** A message in its frame that has the empty field 1 so many times. */
+/** Builds a framed gRPC message in which field 1 occurs `count` times, each time empty. */
 function repeated(count: number): Buffer {
   const header = Buffer.alloc(5);
   header.writeUInt32BE(2 * count, 1);

@@ -34,14 +34,20 @@ const { Reader } = createRequire(import.meta.resolve('@grpc/proto-loader'))('pro
   readonly Reader: { readonly create: (bytes: Buffer) => FieldReader };
 };
 
-/** Ends `call`, which no interceptor has wrapped, when its messages would take too much memory. */
+/**
+ * Ends a call if decoding its messages would use too much memory. `call` must be the original
+ * grpc-js object, not an interceptor's wrapper.
+ */
 export function limitDecoding(path: string, call: ServerInterceptingCallInterface): void {
   const base = call as unknown as BaseCall;
   const { handler, readQueue } = base;
   const isSmall = SMALL_METHODS.test(path);
   let refusal: QuorliteError | null = null;
   const refuse = (what: string): never => {
-    refusal = new QuorliteError('too-large', `the request has ${what}: send less at once`);
+    refusal = new QuorliteError(
+      'too-large',
+      `the request has ${what}: split it into smaller requests`,
+    );
     readQueue.length = 0;
     call.sendStatus(statusOf(refusal, silentLogger));
     throw refusal;

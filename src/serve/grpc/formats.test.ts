@@ -11,7 +11,7 @@ const FILES = [
 ];
 const VALUES = [{ integer: -1 }, { real: 2 }, { text: 'a' }, { blob: Buffer.of(7) }, {}];
 
-/** Written by hand from the field numbers, which generated clients have compiled in. */
+/** Expected encodings, written by hand. Generated clients depend on these field numbers. */
 const GOLDEN: readonly (readonly [type: string, message: object, hex: string])[] = [
   ['proto_raft.ClientCommandRequest', { command: 'a', query: 'b' }, '0a0161 120162'],
   [

@@ -9,7 +9,7 @@ import { WaitingReader } from '../../base/reader.ts';
 import { type Call, type ServiceParts, whenEnded } from './call.ts';
 import { statusOf } from './status.ts';
 
-/** A method with one response. */
+/** Creates the handler of a unary gRPC method, which sends one response. */
 export function unary<Request>(
   parts: ServiceParts,
   run: (parts: ServiceParts, call: ServerUnaryCall<Request, object>) => Promise<object>,
@@ -29,7 +29,7 @@ export function streaming<Streamed extends Call & Writable>(
 ): (call: Streamed) => void {
   return (call) => {
     send(call, run(parts, call)).catch((error: unknown) => {
-      // Reading from a cancelled call fails, and there is nobody to answer.
+      // Ignore the read error of a cancelled call: the client no longer waits for a response.
       if (call.cancelled && !(error instanceof AssertionError)) return;
       call.emit('error', statusOf(error, parts.logger));
     });

@@ -7,14 +7,17 @@ import type { GrpcService } from '../../grpc/listener.ts';
 import type { ServiceParts } from './call.ts';
 import { streaming } from './handlers.ts';
 
-/** How often `Watch` looks for a change. */
+/** How often the `Watch` method checks whether the node's health has changed. */
 const WATCH_MS = 250;
 
 interface Request {
   readonly service: string;
 }
 
-/** `grpc.health.v1.Health`. All of `names`, and the empty name, have the status of the node. */
+/**
+ * Implements `grpc.health.v1.Health`. Reports the node's health for each service in `names`, and
+ * for the empty service name, which means the whole server.
+ */
 export function healthService(
   parts: ServiceParts,
   users: Users,
@@ -29,7 +32,11 @@ export function healthService(
   const Check: handleUnaryCall<Request, object> = ({ request }, answer) => {
     const health = healthOf(request);
     if (health !== 'SERVICE_UNKNOWN') answer(null, { status: health });
-    else answer({ code: status.NOT_FOUND, details: `the services are ${names.join(', ')}` });
+    else
+      answer({
+        code: status.NOT_FOUND,
+        details: `unknown service; the services are ${names.join(', ')}`,
+      });
   };
   const Watch = streaming(parts, async function* (_, call: ServerWritableStream<Request, object>) {
     for (let last = ''; !call.cancelled; await pause(WATCH_MS)) {

@@ -25,7 +25,7 @@ after(async () => {
   await listener.stop(0);
 });
 
-/** `{ query: 'q' }` in its frame. */
+/** The message `{ query: 'q' }`, encoded with its gRPC frame header. */
 const REQUEST = Buffer.from('0000000003120171', 'hex');
 
 function begin(fields: object = {}): ClientHttp2Stream {
@@ -67,10 +67,10 @@ test('limitCalls() drops a response when others that were not taken fill the roo
 
 test('limitCalls() stops reading a stream whose client takes no responses', async () => {
   const stream = begin({ ':path': '/grpc.reflection.v1.ServerReflection/ServerReflectionInfo' });
-  // `{ list_services }` with 16 KiB of text, which the response repeats.
+  // A `list_services` reflection request with 16 KiB of text, which the response echoes.
   const request = Buffer.concat([Buffer.from('00000040043a808001', 'hex'), Buffer.alloc(16_384)]);
   stream.end(Buffer.concat(Array.from({ length: 60 }, () => request)));
-  // The connection carries several times as much meanwhile.
+  // Give the server time to read: transfer several times that much data on the same connection.
   for (let count = 0; count < 5; count++) await begin().end(REQUEST).toArray();
   assert.ok(stream.writableLength > 0);
   assert.ok(Buffer.concat(await stream.toArray()).length > 60 * 16_384);

@@ -1,7 +1,7 @@
 /**
- * grpc-js limits one message, but neither the calls of all connections nor their bytes together.
- * An interceptor only sees whole messages, so this one uses private fields of the call. The
- * version of grpc-js is pinned, and `limits.test.ts` fails when the fields change.
+ * grpc-js limits the size of one message, but not the total number of calls or their total memory.
+ * Interceptors see only complete messages, so this one reads private fields of the call. The
+ * version of grpc-js is pinned, and `limits.test.ts` fails when those fields change.
  */
 
 import type { ServerHttp2Stream } from 'node:http2';
@@ -48,7 +48,8 @@ export function limitCalls({ callsMax, arriving, untaken }: CallLimits): ServerI
     const request: ArrivingBody = new ArrivingBody(() => {
       stream.removeAllListeners('data');
       arriving.release(request);
-      // Close the stream to free its data. Refuse only unstarted calls: a refusal means no effect.
+      // Close the stream to free its data. Report `overloaded` only if the call has not started,
+      // because that error tells the client that the call had no effect.
       if (hasBegun) stream.destroy();
       else {
         refuse('large messages are arriving');
@@ -111,8 +112,8 @@ function countOf(counts: Map<string, { calls: number }>, path: string): { calls:
 }
 
 /**
- * Reads the next request of a stream when the connection has taken the response to the last one.
- * Without this, reflection queues responses without limit for a client that does not read.
+ * Reads a stream's next request only after the previous response has been sent. Otherwise the gRPC
+ * reflection service would queue responses without limit for a client that does not read.
  */
 class AlternatingCall extends ServerInterceptingCall {
   #owesResponse = false;

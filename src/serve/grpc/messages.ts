@@ -9,7 +9,7 @@ import { SqlError } from './status.ts';
 
 const PIECE_LENGTH = 65_536;
 
-/** At most one field is set. */
+/** A decoded protobuf `Value` message. At most one field is set. */
 interface ValueMessage {
   readonly integer?: string;
   readonly real?: number;
@@ -17,7 +17,7 @@ interface ValueMessage {
   readonly blob?: Uint8Array;
 }
 
-/** `Statement`, decoded. */
+/** A decoded protobuf `Statement` message. */
 export interface StatementMessage {
   readonly sql: string;
   readonly positional: readonly ValueMessage[];
@@ -31,7 +31,7 @@ export type Done = Extract<TypedResult, { kind: 'done' }>;
 export function statementOf(message: StatementMessage | null): Statement {
   const count = countStatements(message?.sql ?? '');
   if (message === null || count !== 1) {
-    const text = `the field sql must have exactly one statement, not ${count}`;
+    const text = `the "sql" field must have exactly one statement, not ${count}`;
     throw new QuorliteError('invalid-request', text);
   }
   return {
@@ -41,7 +41,7 @@ export function statementOf(message: StatementMessage | null): Statement {
   };
 }
 
-/** Counts statements, but stops soon after the second, because a text can have millions. */
+/** Counts statements, but stops soon after the second, because `sql` can contain millions. */
 function countStatements(sql: string): number | 'more' {
   const splitter = new StatementSplitter();
   let count = 0;
@@ -55,7 +55,8 @@ function countStatements(sql: string): number | 'more' {
 /** The last of `results`. @throws {SqlError} when one of them is an error */
 export function succeeded(results: readonly TypedResult[]): Done {
   const result = results.find(({ kind }) => kind === 'error') ?? results.at(-1);
-  if (result === undefined) throw new QuorliteError('invalid-request', 'there is no statement');
+  if (result === undefined)
+    throw new QuorliteError('invalid-request', 'the request has no SQL statement');
   if (result.kind === 'error') throw new SqlError(result.message, result.code);
   return result;
 }

@@ -11,7 +11,7 @@ import { NotLeaderError } from './status.ts';
 /** How long a request waits for an election. */
 const LEADER_MS = 3000;
 
-/** ReSqlite's requests on the databases of a node. Only the leader answers them. */
+/** Runs ReSqlite client requests on this node's databases. Only the leader answers them. */
 export function resqlitePort(
   parts: ServiceParts,
   addressOf: (id: NodeId) => Promise<Address>,
@@ -19,7 +19,7 @@ export function resqlitePort(
   return async (request) => {
     const opened = await openCall(parts, request.call, request.database);
     const { database } = opened;
-    // A database that sleeps has no leader until a request wakes it.
+    // An idle database is suspended and has no leader until a request resumes it.
     if (database.leader() === null) {
       await database.caughtUp(LEADER_MS).catch((error: unknown) => {
         throw hasCode(error, 'timeout') ? new NotLeaderError('') : error;

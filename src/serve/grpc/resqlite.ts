@@ -17,7 +17,7 @@ const SQL_SERVICE = { file: 'resqlite/resqlite.proto', name: 'proto_resqlite.ReS
 
 /** A client request to either ReSqlite service. */
 export interface ResqliteRequest {
-  /** `query` must not write. `any` comes from `SendSqlCommand`, which does not say. */
+  /** `query` must not write. `any` is for `SendSqlCommand`, which may read or write. */
   readonly kind: 'command' | 'query' | 'any';
   /** One or more statements; never blank. */
   readonly sql: string;
@@ -41,7 +41,7 @@ export interface ClientCommandResponse {
 }
 
 /**
- * `proto_raft.Raft` and `proto_resqlite.ReSqlite`.
+ * Creates the gRPC services `proto_raft.Raft` and `proto_resqlite.ReSqlite`.
  *
  * @example
  * const services = resqliteServices(async ({ sql }) => rowsOf(sql), logger);

@@ -98,7 +98,7 @@ function secureWith(tls: TlsAcceptor, logger: Logger): GrpcListenerOptions['secu
   return (socket, serve) => {
     tls.accept(socket, (accepted) => {
       const reason = accepted.kind === 'secure' ? accepted.problem : accepted.reason;
-      if (reason !== null) logger.debug?.('A client does not pass TLS', { reason });
+      if (reason !== null) logger.debug?.('TLS with a client failed', { reason });
       if (accepted.kind === 'failed') return;
       if (reason === null) serve(accepted.socket);
       else accepted.socket.destroy();

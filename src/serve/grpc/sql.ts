@@ -14,7 +14,7 @@ import { encodeResults, encodeRows } from './encode.ts';
 import { streaming, unary } from './handlers.ts';
 import { changeMessage, type StatementMessage, statementOf, succeeded } from './messages.ts';
 
-/** The service of `sqlService`. */
+/** The .proto file and the name of the gRPC service that `sqlService` implements. */
 export const SQL_SERVICE: ServiceName = { file: 'quorlite/v1/sql.proto', name: 'quorlite.v1.Sql' };
 
 interface ExecuteRequest {
@@ -39,7 +39,7 @@ interface TransactionRequest extends ExecuteRequest {
   readonly read_only: boolean;
 }
 
-/** `quorlite.v1.Sql`; its `.proto` file says what each method promises. */
+/** Implements the gRPC service `quorlite.v1.Sql`. Its `.proto` file documents the methods. */
 export function sqlService(parts: ServiceParts): GrpcService {
   const handlers = {
     Execute: unary(parts, execute),
@@ -104,12 +104,12 @@ async function* transaction(
 ): AsyncGenerator<object> {
   const opened = await openCall(parts, call);
   if (opened.key !== null) {
-    const text = 'Transaction takes no idempotency-key: use Batch with atomic';
+    const text = 'the Transaction method does not support idempotency-key: use an atomic Batch';
     throw new QuorliteError('invalid-request', text);
   }
   let stream: Stream | undefined;
   const open = { mayStayOpen: true };
-  // A destroyed call could not send its status.
+  // Do not destroy the call when the loop ends, because its status must still be sent.
   const requests = call.iterator({ destroyOnReturn: false }) as AsyncIterable<TransactionRequest>;
   try {
     for await (const request of requests) {
@@ -157,6 +157,6 @@ async function* changes(
 function streamOf(opened: StreamOptions, acknowledge: string): Stream {
   if (acknowledge === '') return new Stream(opened);
   if (acknowledge !== 'head' && acknowledge !== 'tail')
-    throw new QuorliteError('invalid-request', 'acknowledge is not one of head, tail');
+    throw new QuorliteError('invalid-request', '"acknowledge" must be "head" or "tail"');
   return new Stream({ ...opened, read: { ...opened.read, acknowledge } });
 }

@@ -62,7 +62,7 @@ export class NotLeaderError extends QuorliteError {
 
 /** A statement failed. */
 export class SqlError extends QuorliteError {
-  /** Such as `SQLITE_CONSTRAINT_UNIQUE`; null: the error is not SQLite's. */
+  /** SQLite's error name, such as `SQLITE_CONSTRAINT_UNIQUE`. Null for other errors. */
   readonly sqliteCode: string | null;
 
   constructor(message: string, sqliteCode: string | null) {
@@ -71,7 +71,7 @@ export class SqlError extends QuorliteError {
   }
 }
 
-/** The status of a call that failed with `error`. An unexpected error is logged, and not shown. */
+/** Converts `error` to a gRPC status. An unexpected error is logged and hidden from the client. */
 export function statusOf(error: unknown, logger: Logger): StatusObject {
   const metadata = new Metadata();
   if (!(error instanceof QuorliteError)) {

@@ -1,6 +1,7 @@
 /**
- * A baton holds the entire state of a stream between two HTTP requests, so any node can continue
- * the stream. Transaction names are random, so other clients cannot guess them.
+ * A baton is the token that a Hrana client sends back to continue a stream. It holds the stream's
+ * entire state, so any node can continue the stream. The transaction name in it is random, so other
+ * clients cannot guess it.
  */
 
 import type { Context } from './answer.ts';

@@ -89,7 +89,7 @@ test('HranaSocket responds to pipelined requests', async () => {
     { type: 'open_stream', stream_id: 0 },
     { type: 'store_sql', sql_id: 1, sql: 'INSERT INTO t VALUES (1)' },
     execute(0, 1),
-    // Closing the stored text must not affect the earlier request that uses it.
+    // Removing the stored SQL must not affect the earlier request that uses it.
     { type: 'close_sql', sql_id: 1 },
     { type: 'close_stream', stream_id: 0 },
     execute(0, 'SELECT 1'),

@@ -61,7 +61,7 @@ export class HranaSocket {
   readonly #options: HranaSocketOptions;
   readonly #streams = new Map<number, OpenStream>();
   readonly #cursors = new Map<number, Cursor>();
-  /** Copied on write, so that queued requests see the texts as they were on arrival. */
+  /** The client's stored SQL. Copied on write, so later changes do not affect queued requests. */
   #texts = new StoredTexts();
   #waiting = 0;
   /** Resolves when the latest message may be parsed. This keeps messages in arrival order. */

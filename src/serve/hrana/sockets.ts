@@ -170,7 +170,10 @@ export class HranaSockets {
     });
   }
 
-  /** Times a message until the returned function is called. Errors also count as `ok`. */
+  /**
+   * Measures a message's duration until the returned function is called. The metric's outcome label
+   * is `ok` even if the request fails.
+   */
   #begin(release: () => void): () => void {
     const since = performance.now();
     return () => {

@@ -10,7 +10,7 @@ test('StoredTexts limits the number of texts and their total length', () => {
   assert.equal(texts.of({ sql_id: 0 }), 'SELECT 2');
   assert.throws(() => {
     texts.store(128, '');
-  }, /more than 128 texts/);
+  }, /more than 128 SQL statements/);
   texts.close(5);
   texts.close(5);
   const left = 262_144 - 127 * 8;
@@ -19,6 +19,6 @@ test('StoredTexts limits the number of texts and their total length', () => {
   assert.throws(() => {
     texts.store(5, 'x'.repeat(left + 1));
   }, /262144 characters/);
-  assert.throws(() => texts.of({ sql_id: 5 }), /No text is stored as sql_id 5/);
+  assert.throws(() => texts.of({ sql_id: 5 }), /No SQL is stored under sql_id 5/);
   assert.equal(texts.of({ sql: 'SELECT 3', sql_id: null }), 'SELECT 3');
 });

@@ -1,10 +1,10 @@
 import { HranaError } from './error.ts';
 import { type JsonObject, numberOf, textOf } from './json.ts';
 
-/** Maximum stored texts. libSQL's client stores 30 per stream and 100 per connection. */
+/** Maximum stored SQL statements. libSQL's client stores 30 per stream and 100 per connection. */
 const TEXTS_MAX = 128;
 
-/** Maximum total length of the texts. Over HTTP, the baton of every request contains them all. */
+/** Maximum total length of stored SQL. Over HTTP, every request carries it all in its baton. */
 const LENGTH_MAX = 262_144;
 
 /** SQL texts that a client has stored under ids of its own choice. */
@@ -29,18 +29,21 @@ export class StoredTexts {
     else this.close(numberOf(id, 'sql_id'));
   }
 
-  /** Stores a text under `id`. @throws {HranaError} if the store is full */
+  /** Stores an SQL statement under `id`. @throws {HranaError} if the store is full */
   store(id: number, sql: string): void {
     this.close(id);
     if (this.#texts.size >= TEXTS_MAX || this.#length + sql.length > LENGTH_MAX) {
-      const limit = `${TEXTS_MAX} texts or ${LENGTH_MAX} characters`;
-      throw new HranaError('SQL_STORE_FULL', `Cannot store more than ${limit}; close some`);
+      const limit = `${TEXTS_MAX} SQL statements or ${LENGTH_MAX} characters`;
+      throw new HranaError(
+        'SQL_STORE_FULL',
+        `Cannot store more than ${limit}; remove some with close_sql`,
+      );
     }
     this.#texts.set(id, sql);
     this.#length += sql.length;
   }
 
-  /** Removes the text with this id, if it exists. */
+  /** Removes the SQL statement stored under `id`, if there is one. */
   close(id: number): void {
     this.#length -= this.#texts.get(id)?.length ?? 0;
     this.#texts.delete(id);
@@ -51,6 +54,6 @@ export class StoredTexts {
     if (sql !== undefined && sql !== null) return textOf(sql, 'sql');
     const stored = this.#texts.get(numberOf(id, 'sql_id'));
     if (stored !== undefined) return stored;
-    throw new HranaError('SQL_STORE_NOT_FOUND', `No text is stored as sql_id ${String(id)}`);
+    throw new HranaError('SQL_STORE_NOT_FOUND', `No SQL is stored under sql_id ${String(id)}`);
   }
 }

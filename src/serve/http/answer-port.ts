@@ -25,7 +25,7 @@ export interface AnswerPort {
   readonly closed: boolean;
   /** Calls `left` when the response has been sent completely or the connection has closed. */
   once(event: 'close', left: () => void): unknown;
-  /** Without progress for this long, the connection is closed. */
+  /** Closes the connection if no data is transferred for `ms` milliseconds. */
   setTimeout(ms: number): unknown;
   /** Whether `end` has been called. */
   readonly writableEnded: boolean;

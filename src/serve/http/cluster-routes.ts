@@ -94,7 +94,7 @@ async function checkSuccessor(database: Database, id: string): Promise<void> {
   let reason: string;
   if (node === undefined) reason = 'is not a member of the cluster';
   else if (node.leader) reason = 'is the leader already';
-  else if (!node.voter) reason = 'has no vote';
+  else if (!node.voter) reason = 'is not a voter';
   else return;
   throw new QuorliteError('invalid-request', `Cannot hand leadership over: ${id} ${reason}`);
 }
@@ -142,7 +142,7 @@ function statusHandler({ answers, logger, server }: ClusterRoutesOptions): Handl
   return async ({ response, parameters, database }) => {
     const nodes = await database.nodes(NO_PROBE_MS).catch((error: unknown) => {
       // A status without the list of nodes is better than none while there is no leader.
-      logger.debug?.('Cannot ask the nodes for /status', { error });
+      logger.debug?.('Cannot list the nodes for the /status response', { error });
       return [];
     });
     const readiness = database.readiness();

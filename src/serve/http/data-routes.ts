@@ -80,7 +80,10 @@ export class DataRoutes {
     return write(true);
   }
 
-  /** Queues a write and responds with its sequence number: at once, or with `wait` when done. */
+  /**
+   * Queues a write and responds with its sequence number. With the `wait` parameter, the response
+   * is sent only after the write has run.
+   */
   async #queue(exchange: Admitted, statements: readonly Statement[]): Promise<void> {
     const { answers, queues } = this.#options;
     const { access, database, key, name, parameters, response } = exchange;

@@ -162,7 +162,7 @@ export function bodyError(outcome: Exclude<BodyOutcome, { kind: 'body' }>): Quor
         `the request body is larger than ${outcome.bytesMax} bytes, the limit of this node`,
       );
     case 'overloaded':
-      return new QuorliteError('overloaded', 'too many request bodies at once');
+      return new QuorliteError('overloaded', 'too many request bodies are arriving at once');
     case 'gone':
       return new QuorliteError('invalid-request', 'the client disconnected during its request');
   }

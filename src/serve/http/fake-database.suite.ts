@@ -185,7 +185,7 @@ const STATUS: DatabaseStatus = {
 /** A cluster with one database. */
 export function databasesOf(main: Database): Databases {
   const refuse = (): Promise<never> => {
-    return Promise.reject(new QuorliteError('unknown-database', 'there is only main'));
+    return Promise.reject(new QuorliteError('unknown-database', 'only "main" exists'));
   };
   return {
     main,

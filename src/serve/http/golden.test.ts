@@ -101,7 +101,7 @@ function script(database: FakeDatabase, words: string): void {
     database.onData = () => Promise.reject(database.failure ?? new Error('never'));
   } else {
     const change = STATES[words];
-    assert.ok(change !== undefined, `no such direction: ${words}`);
+    assert.ok(change !== undefined, `unknown database directive: ${words}`);
     Object.assign(database, change);
   }
 }

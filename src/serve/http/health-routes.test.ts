@@ -35,15 +35,15 @@ test('/readyz fails before users are loaded and while the node is stopping', asy
       trace: null,
       since: 0,
       name: 'main',
-      readBody: () => assert.fail('it has no body'),
-      pieces: () => assert.fail('it has no body'),
+      readBody: () => assert.fail('a health check must not read the request body'),
+      pieces: () => assert.fail('a health check must not read the request body'),
       response,
       parameters,
       database: new FakeDatabase(),
     });
     return response;
   };
-  assert.match((await ask()).body, /store not ready: no users yet$/);
+  assert.match((await ask()).body, /store not ready: users are not loaded yet$/);
   users.arePending = false;
   assert.equal((await ask()).status, 200);
   answers.closeAfterAnswers();

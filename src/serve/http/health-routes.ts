@@ -34,7 +34,8 @@ function readyzHandler(answers: Answers, users: Pick<Users, 'arePending'>): Hand
       ready = false;
     };
     if (answers.closing) fails('[+]node stopping');
-    else if (users.arePending && !parameters.noLeader) fails('[+]store not ready: no users yet');
+    else if (users.arePending && !parameters.noLeader)
+      fails('[+]store not ready: users are not loaded yet');
     else if (!parameters.noLeader) await checkParts(database, parameters, lines, fails);
     answers.text(response, ready ? 200 : 503, lines.join('\n'));
   };
@@ -90,7 +91,7 @@ async function queryProblem(database: Database, timeoutMs: number): Promise<stri
       timeoutMs,
       ...NO_BOUNDS,
       statementTimeoutMs: timeoutMs,
-      // Only a node without the data forwards at this level.
+      // At this read level, the query is forwarded only if this node has no copy of the data.
       forward: true,
     });
     const text = Buffer.from(body).toString('utf8');

@@ -41,15 +41,16 @@ export function checkJson(json: string): void {
         containers++;
         break;
       case 0x3a: // : after a key
-        if (end - start > NAME_LENGTH_MAX) throw tooLarge(NAME_LENGTH_MAX, 'characters in a name');
+        if (end - start > NAME_LENGTH_MAX)
+          throw tooLarge(NAME_LENGTH_MAX, 'characters in a JSON key');
         if (names.size <= NAMES_MAX) names.add(json.slice(start, end));
         break;
       default:
     }
   }
-  if (containers > CONTAINERS_MAX) throw tooLarge(CONTAINERS_MAX, 'arrays and objects');
-  if (strings > STRINGS_MAX) throw tooLarge(STRINGS_MAX, 'texts');
-  if (names.size > NAMES_MAX) throw tooLarge(NAMES_MAX, 'different names');
+  if (containers > CONTAINERS_MAX) throw tooLarge(CONTAINERS_MAX, 'JSON arrays and objects');
+  if (strings > STRINGS_MAX) throw tooLarge(STRINGS_MAX, 'JSON strings');
+  if (names.size > NAMES_MAX) throw tooLarge(NAMES_MAX, 'distinct JSON keys');
 }
 
 /** Returns the index of the closing quote of the string at `start`, or the length if unclosed. */

@@ -52,7 +52,7 @@ function countNumbers(part: string, max: number): number {
   while (MATTERS.test(part)) {
     if (++count > max)
       throw tooLarge(
-        `the request has more than ${NUMBERS_MAX} numbers with a fraction or 16 digits`,
+        `the request has more than ${NUMBERS_MAX} numbers with a fraction or over 15 digits`,
       );
   }
   return count;

@@ -8,7 +8,7 @@ import type { Answers } from './response.ts';
 
 const LANDING = `quorlite keeps a SQLite database alive on several machines.
 
-This is its HTTP API, which is rqlite's and libSQL's:
+This is its HTTP API, which is compatible with rqlite and libSQL:
 
   POST /db/execute     statements that write
   POST /db/query       statements that read; also GET /db/query?q=SELECT+1
@@ -46,7 +46,7 @@ export function otherRoutes(answers: Answers): Readonly<Record<string, Route>> {
     });
     answers.json(response, { results }, parameters.pretty);
   };
-  // Nothing to reap: snapshots are deleted once sent, and they have no WAL files to checkpoint.
+  // There are no old snapshots to remove: they are deleted once sent, and have no WAL files.
   const reap: Handler = ({ response, parameters }) => {
     answers.json(response, { snapshots_reaped: 0, wals_checkpointed: 0 }, parameters.pretty);
   };

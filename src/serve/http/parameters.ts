@@ -154,9 +154,9 @@ function findProblem(values: ReadonlyMap<string, string>): string | null {
     if (text !== undefined && !isInteger(text)) return `${name} is not a valid integer`;
   }
   if (!['head', 'tail'].includes(values.get('acknowledge') ?? 'tail'))
-    return 'acknowledge is not one of head, tail';
+    return '"acknowledge" must be "head" or "tail"';
   if (values.has('fmt') && formatOf(values) === undefined)
-    return `fmt is not one of ${BACKUP_FORMATS.join(', ')}`;
+    return `the "fmt" parameter must be one of ${BACKUP_FORMATS.join(', ')}`;
   return values.get('q') === '' ? 'query parameter not set' : null;
 }
 

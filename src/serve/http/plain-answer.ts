@@ -18,7 +18,7 @@ export interface PlainAnswerOptions {
   readonly onEnd: (keepsAlive: boolean) => void;
 }
 
-/** Writes the same response bytes as Node's HTTP server, in a single write if they are few. */
+/** Writes the same bytes as Node's HTTP server would. A small response takes a single write. */
 export class PlainAnswer implements StreamPort, Reader {
   shouldKeepAlive = true;
   statusCode = 200;

@@ -48,7 +48,7 @@ export function profileRoutes(answers: Answers): Readonly<Record<string, Route>>
   return {
     '/debug/pprof*': { permissions: ['status'], methods: { GET: index } },
     '/debug/pprof/profile': { permissions: ['status'], methods: { GET: profile } },
-    // The heap contains data and passwords, so require `users`, which can grant any permission.
+    // The heap contains data and passwords, so require the most powerful permission, `users`.
     '/debug/pprof/heap': { permissions: ['users'], methods: { GET: heap } },
   };
 }
@@ -57,6 +57,6 @@ export function profileRoutes(answers: Answers): Readonly<Record<string, Route>>
 function secondsIn({ query }: Target): number {
   const seconds = Number(new URLSearchParams(query).get('seconds') ?? SECONDS);
   if (seconds > 0 && seconds <= SECONDS_MAX) return seconds;
-  const text = `Cannot take a profile: seconds must be more than 0, and ${SECONDS_MAX} at most`;
+  const text = `Cannot take a profile: "seconds" must be more than 0 and at most ${SECONDS_MAX}`;
   throw new QuorliteError('invalid-request', text);
 }

@@ -6,7 +6,10 @@ import { readTyped } from '../../result/typed-reader.ts';
 import { StatementSplitter } from '../../sql/splitter.ts';
 import type { WriteResult } from './results.ts';
 
-/** Not rqlite's format, which repeats earlier row counts for statements that change nothing. */
+/**
+ * The result format. It avoids rqlite's behavior of repeating the previous row count for a
+ * statement that changes nothing.
+ */
 const FORMAT = formatToNumber({ ...PLAIN_FORMAT, protocol: 'typed' });
 
 /** Limits for one batch. A script is read and executed batch by batch. */

@@ -121,11 +121,11 @@ test('parseStatements() rejects JSON that is slow to parse, and names the limit'
   const many = (item: string, count: number): string => `${`${item},`.repeat(count)}${item}`;
   const names = Array.from({ length: 100_001 }, (_, at) => `"${at}":1`).join();
   const bodies = {
-    '400000 arrays and objects': `[${many('[]', 400_000)}]`,
-    '2000000 texts': `[["a",${many('""', 2_000_000)}]]`,
-    '100000 different names': `[["a",{${names}}]]`,
-    '1000 characters in a name': `[["a",{"${'x'.repeat(70_000)}":1}]]`,
-    '1000000 numbers with a fraction or 16 digits': `[["a",${many('1.0', 1_000_000)}]]`,
+    '400000 JSON arrays and objects': `[${many('[]', 400_000)}]`,
+    '2000000 JSON strings': `[["a",${many('""', 2_000_000)}]]`,
+    '100000 distinct JSON keys': `[["a",{${names}}]]`,
+    '1000 characters in a JSON key': `[["a",{"${'x'.repeat(70_000)}":1}]]`,
+    '1000000 numbers with a fraction or over 15 digits': `[["a",${many('1.0', 1_000_000)}]]`,
   };
   for (const [limit, body] of Object.entries(bodies)) {
     assert.equal(refusal(body), `too-large: the request has more than ${limit}`);

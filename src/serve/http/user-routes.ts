@@ -67,7 +67,7 @@ function nameIn(
   try {
     return { username: decodeURIComponent(user), token: decodeURIComponent(tokens ?? '') };
   } catch (cause) {
-    const text = `Cannot read the names in ${target.path}: a "%" is not escaped`;
+    const text = `Cannot decode the user or token name in ${target.path}: a "%" is not escaped`;
     throw new QuorliteError('invalid-request', text, { cause });
   }
 }

@@ -3,7 +3,7 @@ import type { TableRights } from '../../command/table-rights.ts';
 import type { Database } from '../../db/database.ts';
 import { WriteQueue, type WriteQueueOptions } from './write-queue.ts';
 
-/** rqlite's name for the only queue that it has. */
+/** The name of the main database's queue in `/status`. rqlite uses it for its only queue. */
 const MAIN = '_default';
 
 /** The combined statistics of a database's queues. */

@@ -66,10 +66,10 @@ function writeServer(out: Exposition, { requests, server }: MonitoringSources): 
     requests.connectionsRefused,
   );
   out.gauge('quorlite_http_requests_in_flight', 'Database requests in progress.', inFlight);
-  out.gauge('quorlite_http_body_bytes', 'Large request bodies in memory.', bodyBytes);
+  out.gauge('quorlite_http_body_bytes', 'Memory used by large request bodies.', bodyBytes);
   out.gauge(
     'quorlite_http_untaken_answer_bytes',
-    'Large responses that clients have not read yet.',
+    'Size of large responses that clients have not read yet.',
     untakenBytes,
   );
 }
@@ -89,7 +89,7 @@ function writeNode(out: Exposition, node: NodeReport): void {
     'Time from appending an entry on the leader until it is committed and applied.',
     [[{}, measures.commits]],
   );
-  out.histogram('quorlite_journal_sync_duration_seconds', 'Syncs of the journal.', [
+  out.histogram('quorlite_journal_sync_duration_seconds', 'Time to sync the journal to disk.', [
     [{}, node.syncs],
   ]);
   out.gauge('quorlite_journal_bytes', 'Size of the journal files.', node.journalBytes);
@@ -106,7 +106,7 @@ function writeNode(out: Exposition, node: NodeReport): void {
   );
   out.counter(
     'quorlite_log_compactions_total',
-    'Checkpoints that made the log shorter.',
+    'Checkpoints that removed old log entries.',
     measures.compactions,
   );
   out.gauge('quorlite_threads', 'Threads for long reads, writes and backups.', node.threads);
@@ -137,17 +137,17 @@ function writeCluster(out: Exposition, node: NodeReport): void {
   );
   out.counter(
     'quorlite_chain_reads_total',
-    'Strong reads of chains, by version: clean, or dirty if the node had to ask the tail.',
+    'Strong reads under chain replication: clean (answered locally) or dirty (asked the tail).',
     Object.entries(measures.chainReads).map(([version, count]) => [{ version }, count] as const),
   );
   out.counter(
     'quorlite_chain_version_queries_total',
-    'Messages that asked a tail for the committed version.',
+    'Requests sent to the tail of a chain for the committed version.',
     measures.versionQueries,
   );
   out.gauge(
     'quorlite_chain_members_missing',
-    'Members that a chain should have, and that it lacks or this node cannot reach.',
+    'Expected members of a chain that are missing from it or unreachable from this node.',
     node.chains.map(({ name, missing }) => [{ database: name }, missing]),
   );
 }
@@ -171,17 +171,17 @@ function writeDatabases(out: Exposition, databases: readonly DatabaseReport[]): 
     each(({ hasLeader }) => Number(hasLeader)),
   );
   const gauges = [
-    ['raft_term', 'Term.', 'term'],
-    ['raft_last_index', 'Last entry of the log.', 'lastIndex'],
-    ['raft_commit_index', 'Last entry that is committed.', 'commitIndex'],
-    ['raft_applied_index', 'Last entry that readers see.', 'appliedIndex'],
-    ['log_bytes', 'Log in memory.', 'logBytes'],
+    ['raft_term', 'Current Raft term.', 'term'],
+    ['raft_last_index', 'Index of the last log entry.', 'lastIndex'],
+    ['raft_commit_index', 'Index of the last committed log entry.', 'commitIndex'],
+    ['raft_applied_index', 'Index of the last log entry visible to reads.', 'appliedIndex'],
+    ['log_bytes', 'Size of the log entries held in memory.', 'logBytes'],
     [
       'writes_waiting',
       'Writes that are queued, executing, or waiting for replication.',
       'writesWaiting',
     ],
-    ['requests_waiting', 'Requests that wait for a leader or for an entry.', 'requestsWaiting'],
+    ['requests_waiting', 'Requests waiting for a leader or a log entry.', 'requestsWaiting'],
   ] as const;
   for (const [name, help, key] of gauges) {
     out.gauge(
@@ -202,7 +202,7 @@ function writeDatabases(out: Exposition, databases: readonly DatabaseReport[]): 
   );
   out.gauge(
     'quorlite_replication_lag_entries',
-    'Entries that a member does not have yet; reported only by the leader.',
+    'Log entries that a member does not have yet; reported only by the leader.',
     databases.flatMap(({ name, behind }) =>
       behind.map(({ member, entries }) => [{ database: name, member }, entries] as const),
     ),
@@ -234,7 +234,7 @@ function writeProcess(out: Exposition, { process: measures }: MonitoringSources)
   out.gauge('nodejs_external_memory_bytes', 'Memory outside the JavaScript heap.', external);
   out.histogram(
     'nodejs_eventloop_delay_seconds',
-    'How late timers are, checked every 100 ms; up to 2 s when idle.',
+    'Event loop delay, sampled every 100 ms, or as rarely as every 2 s when idle.',
     [[{}, measures.delays]],
   );
   out.counter(

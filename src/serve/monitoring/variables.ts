@@ -23,7 +23,7 @@ export function variablesOf(sources: MonitoringSources): Readonly<Record<string,
   const { rss, heapTotal, heapUsed } = process.memoryUsage();
   const http = Object.entries(REQUESTS).map(([name, route]) => [name, requests.count(route)]);
   return {
-    // Without the arguments, which may hold passwords.
+    // Omit the command-line arguments, which may contain passwords.
     cmdline: process.argv.slice(0, 2),
     memstats: { Alloc: heapUsed, HeapAlloc: heapUsed, HeapSys: heapTotal, Sys: rss },
     http: Object.fromEntries(http),

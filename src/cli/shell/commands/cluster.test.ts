@@ -56,7 +56,7 @@ test('commands that change the cluster send the same requests as rqlite', async 
     'DELETE /remove {"id":"n2"}',
   ]);
   await assert.rejects(fake.run('.remove'), { message: /name a node/ });
-  await assert.rejects(fake.run('.snapshot x'), { message: /number of entries/ });
+  await assert.rejects(fake.run('.snapshot x'), { message: /number of log entries/ });
 });
 
 test('.boot and .restore send a file, .sysdump saves diagnostics of all nodes', async (t) => {

@@ -68,7 +68,7 @@ export const CLUSTER_COMMANDS: readonly DotCommand[] = [
     about: "Compact the node's log, keeping NUMBER entries",
     run: async ({ client }, [text]) => {
       if (text !== undefined && !/^\d{1,15}$/.test(text)) {
-        throw refusal('Cannot run .snapshot: give the number of entries to keep');
+        throw refusal('Cannot run .snapshot: specify the number of log entries to keep');
       }
       await client.port.administration.snapshot(text === undefined ? null : Number(text));
     },
@@ -96,7 +96,7 @@ export const CLUSTER_COMMANDS: readonly DotCommand[] = [
     usage: 'NODE',
     about: 'Remove NODE from the cluster permanently',
     run: async ({ client }, args) => {
-      await client.port.administration.remove(wholeOf(args, '.remove', 'a node, by its id'));
+      await client.port.administration.remove(wholeOf(args, '.remove', 'a node id'));
     },
   },
   {

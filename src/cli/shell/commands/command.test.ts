@@ -59,7 +59,7 @@ test('settings change what is shown, and .show shows them', async () => {
   for (const setting of [...settings, 'timer: on', 'blobarray: on']) {
     assert.ok(shown.includes(`${setting}\n`), setting);
   }
-  await assert.rejects(fake.run('.mode xml'), { message: /give table, box, / });
+  await assert.rejects(fake.run('.mode xml'), { message: /expected one of table, box, / });
   await assert.rejects(fake.run('.width x'), { message: /whole numbers/ });
   await assert.rejects(fake.run('.timeout 5'), { message: /such as 300ms or 1s/ });
 });
@@ -96,7 +96,7 @@ test('.import inserts records, and says which line is wrong', async (t) => {
     "INSERT INTO city VALUES ('2', 'two\nlines')",
   ]);
   writeFileSync(file, 'a\n1\n2,3\n');
-  const message = 'Cannot import: line 3 has 2 fields, and the table 1 columns';
+  const message = 'Cannot import: line 3 has 2 fields, but the table has 1 columns';
   await assert.rejects(fake.run(`.import ${file} city`), { message });
   writeFileSync(file, 'a\n"1\n');
   await assert.rejects(fake.run(`.import ${file} city`), { message: /line 2 has a quote that is/ });

@@ -71,7 +71,7 @@ export function argumentsOf(line: string): readonly string[] {
 
 /** Joins the arguments into one, such as a file name with spaces. Throws if there are none. */
 export function wholeOf(args: readonly string[], command: string, what: string): string {
-  if (args.length === 0) throw refusal(`Cannot run ${command}: name ${what}`);
+  if (args.length === 0) throw refusal(`Cannot run ${command}: specify ${what}`);
   return args.join(' ');
 }
 
@@ -83,5 +83,5 @@ export function choose<T extends string>(
 ): T {
   const chosen = words.find((candidate) => candidate === word?.toLowerCase());
   if (chosen !== undefined) return chosen;
-  throw refusal(`Cannot run ${command}: give ${words.join(', ')}`);
+  throw refusal(`Cannot run ${command}: expected one of ${words.join(', ')}`);
 }

@@ -92,7 +92,7 @@ export const DISPLAY_COMMANDS: readonly DotCommand[] = [
     run: ({ session }, args) => {
       const widths = args.map(Number);
       if (!widths.every((width) => Number.isInteger(width) && Math.abs(width) <= 10_000)) {
-        throw refusal('Cannot run .width: give whole numbers');
+        throw refusal('Cannot run .width: the widths must be whole numbers');
       }
       change(session, { widths });
     },
