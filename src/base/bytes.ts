@@ -9,7 +9,9 @@ const textEncoder = new TextEncoder();
 const textDecoder = new TextDecoder('utf-8', { ignoreBOM: true });
 const TWO_32 = 4294967296;
 
-/** Up to this many bytes a loop is faster than `set` with a view (measured: 40 to 60). */
+/**
+ * Up to this length, copying in a loop is faster than `Uint8Array.set` (measured: 40 to 60 bytes).
+ */
 export const LOOP_BYTES_MAX = 48;
 
 /** A shared empty byte array. */
@@ -54,7 +56,7 @@ export function fromHex(hex: string): Uint8Array {
   return bytes;
 }
 
-/** Exclusive bound on the magnitude of `small` values, so that their zigzag form is exact. */
+/** Integers passed to `ByteWriter.small` must be below this magnitude to be encoded exactly. */
 export const SMALL_END = 4_503_599_627_370_496;
 
 /** Builds a byte string; integers are little endian. */

@@ -10,11 +10,15 @@ export interface ChainPolicy {
   readonly order: readonly NodeId[];
   /** The number of nodes, in each zone if zones are used; 0: all nodes. */
   readonly length: number;
-  /** The zones to use, in order. `eu:2` gives a zone a length of its own. */
+  /**
+   * The zones to use, in order. A suffix sets a zone's node count: `eu:2` means two nodes in `eu`.
+   */
   readonly zones: readonly string[];
   /** Without `zones`: the number of zones that the coordinator chooses; 0: it ignores zones. */
   readonly zoneCount: number;
-  /** Writes need this many members; 0: two, or one if the chain can have only one. */
+  /**
+   * Minimum number of members for accepting writes. 0 means two, or one for a single-node chain.
+   */
   readonly minimum: number;
   /**
    * If the chain is stopped in this epoch and its last members have been removed from the cluster,
@@ -56,9 +60,9 @@ export function checkPolicy(given: unknown): void {
     throw refusal(`chain must be an object; its fields are ${names}`);
   for (const [name, value] of Object.entries(given)) {
     if (!Object.hasOwn(DEFAULT_POLICY, name))
-      throw refusal(`there is no "chain.${name}"; valid fields are ${names}`);
+      throw refusal(`unknown field "chain.${name}"; valid fields are ${names}`);
     if (name === 'order' || name === 'zones') {
-      if (!isNames(value)) throw refusal(`chain.${name} must be a list of different names`);
+      if (!isNames(value)) throw refusal(`chain.${name} must be a list of unique names`);
     } else if (!Number.isSafeInteger(value) || value < 0)
       throw refusal(`chain.${name} must be an integer, 0 or more`);
   }
@@ -74,7 +78,7 @@ function refusal(reason: string): QuorliteError {
   return new QuorliteError('invalid-request', `Cannot change the settings: ${reason}`);
 }
 
-/** For `caughtUp().catch()`: a node outside a chain has nothing to catch up with. */
+/** Error handler for `caughtUp()`. Ignores the error that says this node is not in the chain. */
 export function unlessOutside(error: unknown): void {
   if (!(error instanceof QuorliteError && error.code === 'no-data')) throw error;
 }

@@ -53,7 +53,9 @@ export class Fields {
     if ((this.#take('version') ?? 1) !== 1) throw this.refusal('version', 'it must be 1');
   }
 
-  /** Reads a string and expands `$NAME` and `${NAME}`. Required unless `missing` is given. */
+  /**
+   * Reads a string and expands `$NAME` and `${NAME}`. `missing` is the default, if there is one.
+   */
   text(name: string, missing?: string): string {
     const value = this.#take(name) ?? missing ?? '';
     if (typeof value !== 'string') throw this.refusal(name, 'it must be a string');
@@ -147,7 +149,8 @@ export class Fields {
     return text.replaceAll(/\$(?:\{(\w+)\}|(\w+))/g, (_, braced?: string, plain?: string) => {
       const variable = braced ?? plain ?? '';
       const value = this.#environment[variable];
-      if (value === undefined) throw this.refusal(name, `the variable ${variable} is not set`);
+      if (value === undefined)
+        throw this.refusal(name, `the environment variable ${variable} is not set`);
       return value;
     });
   }

@@ -7,11 +7,11 @@ export type Callers = 'clients' | 'peers';
 /** Advice for the operator when listening fails, keyed by system error code. */
 const ADVICE: Readonly<Record<string, string>> = {
   EADDRINUSE:
-    'another process uses this port; stop it (perhaps it is this node, running already) ' +
+    'another process uses this port; stop it (this node may already be running) ' +
     'or choose another address',
   EADDRNOTAVAIL:
-    'this machine has no such address; listen on one of its own, or on 0.0.0.0, ' +
-    'and advertise the address others reach it by',
+    'this machine has no such address; listen on a local address, or on 0.0.0.0, ' +
+    'and advertise the address that other machines use to reach it',
   EACCES: 'ports below 1024 need privileges; choose a higher one',
   ENOTFOUND: 'the host name cannot be resolved; use an IP address or fix the name',
 };

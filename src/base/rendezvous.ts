@@ -1,6 +1,6 @@
 /**
- * Consistent hashing by highest random weight: orders `candidates` for `key`. When a candidate
- * comes or goes, the others keep their order. Stored data depends on this function.
+ * Orders `candidates` for `key` by rendezvous hashing. Adding or removing a candidate does not
+ * reorder the others. Do not change the algorithm: the placement of stored data depends on it.
  *
  * @example
  * const [owner] = rank('user:7', ['a', 'b', 'c'], (name) => name);

@@ -24,7 +24,7 @@ const DATA = Uint8Array.of(1);
 
 const nodesOf = (ids: string): ChainNode[] => ids.split('').map((id) => ({ id, incarnation: id }));
 
-/** The chain a, b, c with disks that take no time, and a lease until 100 ms. */
+/** A test chain of nodes a, b and c. Disk writes are instant, and leases expire at 100 ms. */
 class World {
   readonly cores = new Map<string, Chain>();
   readonly sent: ChainMessage[] = [];
@@ -141,8 +141,8 @@ test('an unknown epoch changes nothing; another log and a missing version are er
   core.step({ kind: 'version-reply', from: 'c', to: 'b', epoch: 2, queryId: 1, commit: 9 }, 0);
   world.run();
   assert.deepEqual(world.errors, [
-    'The log of a is not that of this chain: committed entries differ',
-    'The tail names version 9, but this member has only 1',
+    'Committed entries differ between node a and this node',
+    'The tail committed entry 9, but this node is at entry 1',
   ]);
   assert.deepEqual([core.currentTerm, core.commit], [2, 1]);
 });

@@ -17,13 +17,13 @@ import { compact, markAt, receiveSnapshot } from './snapshot.ts';
 import { type ChainSettings, ChainState } from './state.ts';
 import { step } from './step.ts';
 
-/** Why a node of a chain takes no proposals now. */
+/** The reason why a chain node currently rejects proposals. */
 export type ChainRefusal = 'not-leader' | 'transferring' | 'overloaded' | 'short-chain';
 
 /**
- * Chain replication with apportioned queries on one node: a synchronous state machine with the
- * same effects as `Raft`, so that one driver runs both. Methods without a comment are described
- * there. The head counts as the leader, and the epoch as the term. See docs/craq.md.
+ * Chain replication with apportioned queries (CRAQ) on one node. It is a synchronous state machine
+ * with the same effects as `Raft`, so one driver runs both. See `Raft` for the methods that have no
+ * comment here. The head acts as the leader, and the epoch as the term. See docs/craq.md.
  */
 export class Chain {
   readonly protocol = 'chain';
@@ -103,7 +103,7 @@ export class Chain {
     return { ok: true, first, term: epoch };
   }
 
-  /** As in `Raft`. A `tick` must come between the arrival of the reads and this call. */
+  /** Requests a read index. Call `tick` after the reads arrive and before calling this method. */
   readIndex(context: number): void {
     registerRead(this.#state, context);
   }
@@ -190,7 +190,7 @@ export class Chain {
     return this.#state.log.last;
   }
 
-  /** Entries up to here are on this node's disk. */
+  /** The last log index that is durable on this node. */
   get durable(): Index {
     return this.#state.writes.durable;
   }

@@ -41,13 +41,14 @@ function drive(state: ChainState, place: Place): void {
     const durable = Math.min(place.durableBefore, stored);
     if (state.isTail) commit(state, place, durable);
     for (const link of place.links.values()) link.drive(state, durable);
-    // End recovery only with a confirmed layout: it proves that the lost entries are not needed.
+    // Leave recovering mode only after the catalog has confirmed the layout, which proves that the
+    // chain does not need the entries this node lost.
     if (state.isOfEpoch(stored) && Number.isFinite(state.confirmedMs)) state.recovering = false;
   }
   acknowledge(state, place);
 }
 
-/** The tail commits what is on the disks of all members. */
+/** On the tail, commits the entries that all members have stored on disk. */
 function commit(state: ChainState, place: Place, durable: Index): void {
   if (state.now >= place.fencedAtMs) place.unfenced.clear();
   if (place.unfenced.size > 0 || state.layout === null || isShort(state.layout)) return;

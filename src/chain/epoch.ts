@@ -1,6 +1,6 @@
 // A process is a member only in epochs that began after it started. Members forward entries before
 // they are durable, and the tail keeps its commit index in memory. After a restart in the same
-// epoch, a head could give an index to a second entry, and a tail could report an old version.
+// epoch, a head could reuse a log index, and a tail could report a stale commit index.
 
 import { must } from '../base/assert.ts';
 import { NO_BYTES } from '../base/bytes.ts';
@@ -19,7 +19,7 @@ export function adoptLayout(state: ChainState, layout: Layout): void {
   if (layout.epoch < state.epoch) return;
   if (layout.epoch > state.epoch) enterEpoch(state, layout.epoch);
   const { settings } = state;
-  const tail = must(layout.order.at(-1), () => 'A chain without members').id;
+  const tail = must(layout.order.at(-1), () => 'The chain has no members').id;
   if (includes(layout.removed, settings) && tail !== settings.id) {
     const { incarnation } = settings;
     state.outbox.send({ kind: 'fenced', ...state.envelope(tail), incarnation });

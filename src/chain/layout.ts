@@ -2,14 +2,17 @@ import type { NodeId } from '../base/ids.ts';
 import type { Member } from '../raft/config.ts';
 import type { Term } from '../raft/entry.ts';
 
-/** A node with its data directory. The same id with another directory is another node. */
+/** Identifies a node by its id and data directory. A wiped node counts as a different node. */
 export type ChainNode = Pick<Member, 'id' | 'incarnation'>;
 
 /** Which nodes form a chain. The coordinator stores it in the catalog (docs/formats.md). */
 export interface Layout {
   /** Grows with every change. A change is stored only if it is based on the newest revision. */
   readonly revision: number;
-  /** Grows when `order` or `minimum` changes, or a member restarts. Entries have it as term. */
+  /**
+   * Increases when `order` or `minimum` changes or a member restarts. Used as the term of log
+   * entries.
+   */
   readonly epoch: Term;
   /** The members, from head to tail. Never empty. */
   readonly order: readonly ChainNode[];

@@ -9,10 +9,12 @@ import type { ChainState } from './state.ts';
  */
 type Stage = 'probe' | 'replicate' | 'snapshot';
 
-/** A reply is requested this often per window, so that the window moves before it is full. */
+/** Number of replies requested per flow-control window, so that the window does not fill up. */
 const REPLIES_PER_WINDOW = 8;
 
-/** Sends the log to one other node in one epoch. It is silent while that node has everything. */
+/**
+ * Replicates the log to one other node in one epoch. Sends nothing while that node is up to date.
+ */
 export class Link {
   readonly to: NodeId;
   stage: Stage = 'probe';
@@ -26,7 +28,10 @@ export class Link {
   #bytesSinceRequest = 0;
   /** When to request a reply again; null if no reply is outstanding. */
   retryAtMs: number | null = null;
-  /** Retries since its last reply. A count, unlike a time, does not grow while this node stalls. */
+  /**
+   * Retries since the peer's last reply. Unlike elapsed time, this does not grow if this node
+   * stalls.
+   */
   unanswered = 0;
 
   constructor(to: NodeId) {
@@ -45,7 +50,7 @@ export class Link {
     this.unanswered = 0;
     if (this.stage === 'snapshot') return;
     if (hasGap) {
-      // Every message after a lost one reports the same gap.
+      // Do not restart the same probe: after a lost message, every reply reports the same gap.
       if (this.stage !== 'probe' || this.sent !== received) this.#probe(received);
       this.received = received;
       return;

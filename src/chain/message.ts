@@ -4,7 +4,7 @@ import type { Entry, Index, Position, Term } from '../raft/entry.ts';
 interface Envelope {
   readonly from: NodeId;
   readonly to: NodeId;
-  /** The sender's epoch. A message counts only in that epoch. */
+  /** The sender's epoch. The receiver processes the message only while it is in the same epoch. */
   readonly epoch: Term;
 }
 
@@ -16,24 +16,28 @@ export interface Forward extends Envelope {
   readonly kind: 'forward';
   readonly previous: Position;
   readonly entries: readonly Entry[];
-  /** Entries up to here are on the disks of the sender and of all members before it. */
+  /** The last log index that is durable on the sender and on all members before it. */
   readonly durable: Index;
   readonly commit: Index;
-  /** Without this, the receiver replies only to a gap, or when its commit index grows. */
+  /**
+   * Requests a reply. If false, the receiver replies only to report a gap or a new commit index.
+   */
   readonly wantsReply: boolean;
 }
 
 /** Reports a node's progress to its predecessor. */
 export interface Acknowledge extends Envelope {
   readonly kind: 'acknowledge';
-  /** The sender's log equals the head's up to here. The entries need not be durable. */
+  /** The last index at which the sender's log matches the head's. It may not be durable yet. */
   readonly received: Index;
   readonly commit: Index;
-  /** A `forward` did not fit the log: send again after `received`. */
+  /**
+   * Entries are missing before a `forward` message. The predecessor must resend after `received`.
+   */
   readonly hasGap: boolean;
 }
 
-/** Asks the tail for its commit index, for all dirty reads of one turn. */
+/** Asks the tail for its commit index, for a batch of reads on a node with uncommitted entries. */
 export interface VersionQuery extends Envelope {
   readonly kind: 'version-query';
   readonly queryId: number;
@@ -46,7 +50,10 @@ export interface VersionReply extends Envelope {
   readonly commit: Index;
 }
 
-/** From a removed node to the tail: it answers no more reads, so its lease does not matter. */
+/**
+ * Tells the tail that a removed node has stopped serving reads, so commits need not wait for its
+ * lease to expire.
+ */
 export interface Fenced extends Envelope {
   readonly kind: 'fenced';
   readonly incarnation: Incarnation;

@@ -55,7 +55,7 @@ export function holdsData({ role }: Member): boolean {
   return role !== 'witness' && role !== 'leaving';
 }
 
-/** Splits `eu:2` into a zone and its length; `eu` has none. */
+/** Splits `eu:2` into a zone name and a node count. The count is optional. */
 export function parseZone(text: string): { readonly name: string; readonly length: number | null } {
   const [, name = text, length] = /^(.*):(\d+)$/.exec(text) ?? [];
   return { name, length: length === undefined ? null : Number(length) };

@@ -6,13 +6,13 @@
 import type { VersionReply } from './message.ts';
 import type { ChainState, PendingRead } from './state.ts';
 
-/** Whether the log had every committed entry at `atMs`, which is not in the future. */
+/** Whether this node's log had every committed entry at time `atMs` (now or earlier). */
 export function isReadable(state: ChainState, atMs: number): boolean {
   const leaseMs = state.layout?.leaseMs ?? 0;
   return state.current?.isMember === true && atMs < state.confirmedMs + leaseMs;
 }
 
-/** Registers the reads of one turn. Earlier ones that still wait after `patienceMs` fail. */
+/** Registers a batch of reads, and fails earlier batches that have waited for `patienceMs`. */
 export function registerRead(state: ChainState, context: number): void {
   const { reads, now, settings } = state;
   while (reads[0] !== undefined && reads[0].sinceMs + settings.patienceMs <= now) {
@@ -29,7 +29,7 @@ export function driveReads(state: ChainState): void {
   const isClean = (state.isTail && state.hasBegun) || !hasDirtyVersion(state);
   const query = { id: state.lastQueryId + 1, last: state.log.last };
   confirm(state, (read) => {
-    // The acknowledgement of the dirty versions can arrive before the tail's reply.
+    // The entries that the read waits for may commit before the tail replies to the query.
     if (read.query !== null) return read.query.last <= state.commit;
     if (!isReadable(state, read.sinceMs)) return false;
     if (!isClean && !state.isTail) read.query = query;
@@ -40,7 +40,10 @@ export function driveReads(state: ChainState): void {
   state.outbox.send({ kind: 'version-query', ...state.envelope(place.tail), queryId: query.id });
 }
 
-/** The tail replied, and `commit` is at least its commit index. Earlier queries are covered too. */
+/**
+ * Handles the tail's reply to a version query, which also answers all earlier queries.
+ * `state.commit` must already include the tail's commit index.
+ */
 export function onVersionReply(state: ChainState, { queryId }: VersionReply): void {
   if (!state.reads.some(({ query }) => query?.id === queryId)) return;
   confirm(state, ({ query }) => query !== null && query.id <= queryId);

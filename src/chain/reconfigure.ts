@@ -1,6 +1,6 @@
-// The coordinator's decisions. Reports may be old, and a node that seems dead may be alive: neither
-// can lose a write. Safety needs only two rules. The head is always a node of `complete`, and a
-// member that leaves stays in `removed` until an epoch without it has begun.
+// Decides how the coordinator changes a chain. Stale reports and false failure detections cannot
+// lose a write, because of two rules. The head is always chosen from `Layout.complete`. A member
+// that leaves stays in `Layout.removed` until an epoch without that member has begun.
 
 import type { ChainPolicy } from '../base/chain-policy.ts';
 import type { Incarnation } from '../base/ids.ts';
@@ -42,7 +42,7 @@ export function nextLayout(stored: Layout | null, situation: Situation): Layout 
   const wanted = place(policy, { key, nodes, healthy, members: before.order }).map(nodeOf);
   const minimum = policy.minimum || Math.min(MINIMUM, wanted.length || MINIMUM);
   const order = nextOrder(before, { wanted, healthy, minimum }, situation);
-  // The last serving node rule: the chain waits for a node that has every committed entry.
+  // Keep the layout until a node that has every committed entry is reachable again.
   if (order === null) return null;
   const all = [...reports.values()];
   const isNew =
@@ -57,7 +57,7 @@ export function nextLayout(stored: Layout | null, situation: Situation): Layout 
     epoch: isNew ? Math.max(before.epoch, ...all.map(({ epoch }) => epoch)) + 1 : before.epoch,
     order,
     joining: wanted.filter(isOutside),
-    // A short chain commits nothing, so the nodes that have left it stay complete.
+    // A chain below its minimum length commits nothing, so former members miss no commits.
     complete: before.complete.filter((node) => isShort({ order, minimum }) || !isOutside(node)),
     removed: [...before.removed, ...before.order].filter(isOutside),
     minimum,
@@ -65,7 +65,9 @@ export function nextLayout(stored: Layout | null, situation: Situation): Layout 
   return isEqual(next, stored) ? null : { ...next, revision: before.revision + 1 };
 }
 
-/** The placeholder before the first layout. For an empty database, every node is complete. */
+/**
+ * The placeholder before the first layout. If the database is empty, any node may become the head.
+ */
 function emptyLayout(situation: Situation): Layout {
   const { maker, leaseMs } = situation;
   const nodes = situation.cluster.filter(holdsData).map(nodeOf);
@@ -81,7 +83,7 @@ function withProgress(layout: Layout, situation: Situation): Layout {
   const known = hasBegun ? { ...layout, complete: layout.order, removed: [] } : layout;
   if (policy.restartEpoch !== layout.epoch) return known;
   if (known.complete.some((node) => isUsable(node, situation))) return known;
-  // Every node must report: one that is away may have a newer log.
+  // Wait for reports from all nodes, because an unreachable node may have a newer log.
   const logs = situation.cluster
     .filter(holdsData)
     .map((node) => ({ node, ...reports.get(node.incarnation) }));
@@ -92,7 +94,9 @@ function withProgress(layout: Layout, situation: Situation): Layout {
   return { ...known, complete: logs.slice(0, 1).map(({ node }) => nodeOf(node)) };
 }
 
-/** The next members, with a complete node as head; null when no such node can be reached. */
+/**
+ * Returns the next members, headed by a node with all committed entries; null if none is reachable.
+ */
 function nextOrder(
   layout: Layout,
   goal: { wanted: readonly ChainNode[]; healthy: readonly ChainNode[]; minimum: number },

@@ -6,7 +6,7 @@ import type { ChainState } from './state.ts';
 export interface ChainReport {
   /** The flags below are about this epoch. */
   readonly epoch: Term;
-  /** The last entry of its log. */
+  /** Index of the last entry in the node's log. */
   readonly lastIndex: Index;
   readonly lastEpoch: Term;
   /** The node may have lost entries and must rejoin before it can be a member. */
@@ -23,7 +23,7 @@ export interface ChainReport {
   readonly isBlocked: boolean;
 }
 
-/** The report of this node. */
+/** Builds this node's status report for the coordinator. */
 export function reportOf(state: ChainState): ChainReport {
   const { epoch, log, current } = state;
   return {

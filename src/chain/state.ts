@@ -15,7 +15,7 @@ import type { ChainMessage } from './message.ts';
 /** The settings of a chain core. */
 export interface ChainSettings extends ChainNode {
   readonly group: GroupId;
-  /** A successor that owes a reply is asked again after this time. */
+  /** Time to wait for the successor's reply before requesting it again. */
   readonly retryMs: number;
   /** A successor that does not respond for this long is reported to the coordinator. */
   readonly patienceMs: number;
@@ -36,21 +36,23 @@ export interface Place {
   readonly tail: NodeId;
   /** The link to the successor or, on the tail, the links to the joining nodes. */
   readonly links: Map<NodeId, Link>;
-  /** The log equals the head's up to here. */
+  /** The last index at which this node's log is known to match the head's. */
   verified: Index;
-  /** Entries up to here are on the disks of all members before this node. */
+  /** The last log index that is durable on all members before this node. */
   durableBefore: Index;
   /** The last commit index received from the predecessor; infinite until the first message. */
   commitBefore: Index;
   /** The commit index that the predecessor was last sent. */
   acknowledged: Index;
   replyDue: 'gap' | 'received' | null;
-  /** On the tail: removed nodes that may still answer reads, and when their leases have ended. */
+  /**
+   * On the tail: removed nodes that may still serve reads, and the time when their leases expire.
+   */
   readonly unfenced: Set<Incarnation>;
   readonly fencedAtMs: number;
 }
 
-/** The reads of one turn. */
+/** A batch of reads that arrived in the same event loop turn. */
 export interface PendingRead {
   readonly context: number;
   /** The time when the reads were registered, at or after their arrival. */
@@ -59,7 +61,7 @@ export interface PendingRead {
   query: { readonly id: number; readonly last: Index } | null;
 }
 
-/** Everything that a node knows of a chain. The other files of the core are functions over it. */
+/** One node's complete state for a chain. The other files in this module operate on it. */
 export class ChainState {
   readonly settings: ChainSettings;
   readonly log: Log;
@@ -74,7 +76,9 @@ export class ChainState {
   /** This node's position in the chain, or null if it has none in this epoch. */
   place: Place | null = null;
   config: Config = EMPTY_CONFIG;
-  /** Messages of later epochs: other nodes may read the catalog a moment earlier. */
+  /**
+   * Buffered messages from later epochs. Other nodes may learn of a new epoch before this one does.
+   */
   early: ChainMessage[] = [];
 
   commit: Index;
@@ -83,10 +87,13 @@ export class ChainState {
   applied: Index;
 
   now: number;
-  /** The lease: no layout after `layout` was stored before this time. */
+  /** Start of the lease: the latest time at which `layout` is known to have been current. */
   confirmedMs: number = Number.NEGATIVE_INFINITY;
   reads: PendingRead[] = [];
-  /** Starts at a random number, so that a reply to an earlier process matches no query. */
+  /**
+   * Id of the last version query. It starts at random, so replies from before a restart are
+   * ignored.
+   */
   lastQueryId: number;
 
   fitness: Fitness = 'fit';
@@ -116,8 +123,9 @@ export class ChainState {
   }
 
   /**
-   * The place of this node, once its log has the first entry of the epoch. Then it also has every
-   * earlier entry that is committed or can become so. This one rule covers joining at any position.
+   * This node's position in the chain, or null until its log has the first entry of the epoch. With
+   * that entry, the node also has every earlier entry that is or may become committed, regardless
+   * of where in the chain it joined.
    */
   get current(): Place | null {
     const { place } = this;
@@ -128,7 +136,10 @@ export class ChainState {
     return this.place?.isMember === true && this.place.tail === this.settings.id;
   }
 
-  /** Whether an entry of this epoch is committed: all members are complete, all others fenced. */
+  /**
+   * Whether an entry of this epoch is committed. If so, all members have every committed entry, and
+   * removed nodes no longer serve reads.
+   */
   get hasBegun(): boolean {
     return this.place !== null && this.isOfEpoch(this.commit);
   }

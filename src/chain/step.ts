@@ -10,7 +10,8 @@ const EARLY_MAX = 32;
 /** Handles a message from another node. Never throws, even for invalid content. */
 export function step(state: ChainState, message: ChainMessage): void {
   if (message.epoch > state.epoch) {
-    // Only the catalog starts an epoch. The first `forward` of a link has no entries.
+    // Buffer the message until the catalog announces its epoch. Messages with entries can be
+    // dropped, because a sender always begins with an empty `forward` message.
     if (message.kind === 'forward' && message.entries.length > 0) return;
     if (state.early.push(message) > EARLY_MAX) state.early.shift();
     return;
@@ -46,7 +47,7 @@ function onForward(state: ChainState, place: Place, message: Forward): void {
   const { log } = state;
   const reason = impossibleEntries({ previous, entries, term: message.epoch });
   if (reason !== null || [previous, ...entries].some((one) => differs(state, place, one))) {
-    const text = reason ?? `The log of ${from} is not that of this chain: committed entries differ`;
+    const text = reason ?? `Committed entries differ between node ${from} and this node`;
     state.outbox.protocolError(from, text);
     return;
   }
@@ -91,7 +92,7 @@ function learnCommit(
   { from, commit }: { readonly from: string; readonly commit: Index },
 ): boolean {
   if (commit > place.verified) {
-    const text = `The tail names version ${commit}, but this member has only ${place.verified}`;
+    const text = `The tail committed entry ${commit}, but this node is at entry ${place.verified}`;
     state.outbox.protocolError(from, text);
     return false;
   }

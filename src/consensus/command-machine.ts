@@ -5,9 +5,9 @@ import { decodeEntry, encodeEntry, type Stamped } from './formats.ts';
 
 /** The state to which commands are applied. An exception from a method stops the node. */
 export interface CommandState {
-  /** The last entry that the state includes. The machine advances it. */
+  /** Index of the last applied entry. `CommandMachine` updates it. */
   applied: Index;
-  /** Returns a result for each command of an entry; null if its key is too old. */
+  /** Applies an entry's commands. A command's result is null if its idempotency key has expired. */
   apply(commands: readonly Stamped[], index: Index): readonly (Uint8Array | null)[];
   /** Makes the state and `applied` durable. */
   persist(): void;
@@ -18,7 +18,7 @@ export interface CommandState {
 }
 
 /**
- * Adapts a `CommandState` to the replica's port. Unlike a database, it executes nothing before the
+ * Adapts a `CommandState` to the `Machine` interface. Unlike a database, it runs nothing before the
  * commit: the leader only collects commands, and every node executes them in `apply`.
  */
 export class CommandMachine implements Machine {
@@ -48,10 +48,10 @@ export class CommandMachine implements Machine {
     return this.#staged.push(command) - 1;
   }
 
-  /** The results of an entry of the latest `apply`; null for a command whose key was too old. */
+  /** Returns the results of an entry that was just applied; null for an expired idempotency key. */
   resultsAt(index: Index): readonly (Uint8Array | null)[] {
     const results = this.#results.get(index);
-    assert(results !== undefined, () => `Entry ${index} was not just applied`);
+    assert(results !== undefined, () => `Entry ${index} was not in the last applied batch`);
     return results;
   }
 

@@ -6,7 +6,9 @@ import type { Index } from '../raft/entry.ts';
 import { checksum } from '../storage/crc.ts';
 import { KeptResults } from './kept-results.ts';
 
-/** `QRL` and the version. An entry of a quorlite database never begins like this. */
+/**
+ * Format tag: the letters `QRL` and a version byte. No database log entry starts with these bytes.
+ */
 const TAG = 0x01_4c_52_51;
 
 /** A command as it is proposed. */
@@ -40,12 +42,13 @@ export function encodeEntry(commands: readonly Stamped[]): Uint8Array {
 
 /** @throws {QuorliteError} `wrong-version` or `corrupt` */
 export function decodeEntry(data: Uint8Array): Stamped[] {
-  const reader = afterTag(data, 'an entry');
+  const reader = afterTag(data, 'a log entry');
   const commands: Stamped[] = [];
   while (reader.left > 0) {
     const stamp = { timeMs: reader.varint(), seed: reader.blob() };
     commands.push({ ...stamp, key: reader.text(), command: reader.blob() });
-    if (reader.failed) throw new QuorliteError('corrupt', 'Cannot read an entry: it is malformed');
+    if (reader.failed)
+      throw new QuorliteError('corrupt', 'Cannot read a log entry: it is malformed');
   }
   return commands;
 }
@@ -62,7 +65,7 @@ export function encodeState({ applied, kept, snapshot }: State): Uint8Array {
 export function decodeState(bytes: Uint8Array, path: string): State {
   const reader = afterTag(bytes, path);
   if (reader.u32() !== checksum(bytes.subarray(8)) || reader.failed) {
-    const remedy = 'If other nodes have the state, delete the file and start again';
+    const remedy = 'If other nodes have an intact copy, delete the file and start again';
     throw new QuorliteError('corrupt', `Cannot read ${path}: its checksum is wrong. ${remedy}`);
   }
   const applied = reader.varint();

@@ -1,19 +1,23 @@
 /**
- * A command with a key is applied at most once. Results are part of the replicated state. A key
- * contains its creation time; when a result is dropped, unknown keys up to that time are refused
- * from then on. So a wrong clock can cause a refusal, but never a second execution.
+ * A command with an idempotency key is applied at most once, and its result is stored in the
+ * replicated state. Each key contains its creation time. Once a result is evicted, unknown keys
+ * that are no newer than its key are rejected. A wrong clock can therefore cause a rejection, but
+ * never a second execution.
  */
 
 import { randomBytes } from 'node:crypto';
 
 import type { ByteReader, ByteWriter } from '../base/bytes.ts';
 
-/** Every snapshot contains the results. A change of these two numbers is a change of the format. */
+/**
+ * Limits the stored results, which are part of every snapshot. Changing either of these two
+ * constants changes the format.
+ */
 const KEPT_BYTES_MAX = 16 * 1024 * 1024;
 const OVERHEAD_BYTES = 128;
 
 /**
- * Returns a key for one command. All attempts to propose that command use the same key.
+ * Creates an idempotency key. Use the same key for all attempts to propose one command.
  *
  * @example
  * await node.propose(command, { key: newKey() });
@@ -27,7 +31,7 @@ export function timeOfKey(key: string): number {
   return Number(/^(\d{1,15})-\w{1,40}$/.exec(key)?.[1]);
 }
 
-/** The results of the latest commands that had a key. */
+/** The results of the latest commands that had an idempotency key. */
 export class KeptResults {
   readonly #results = new Map<string, Uint8Array>();
   #bytes = 0;

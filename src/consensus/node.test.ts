@@ -132,7 +132,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
         throw error;
       });
       const position = Number(decodeText(result));
-      assert(position >= length, 'A write took effect before its call');
+      assert(position >= length, 'A write took effect before it was proposed');
       positions.set(item, position);
       progress.length = Math.max(progress.length, position + 1);
     };

@@ -10,7 +10,7 @@ import { FileState } from './file-state.ts';
 import { hostOptions, type RaftNodeOptions } from './options.ts';
 import { Proposer } from './proposer.ts';
 
-/** The largest command. Entries stay in memory, and one must not delay heartbeats for long. */
+/** Maximum command size. Entries stay in memory, and a large one would delay heartbeats. */
 export const COMMAND_BYTES_MAX: number = 8 * 1024 * 1024;
 
 /** Maximum number of pending calls per node. Further calls are rejected. */
@@ -26,7 +26,9 @@ export interface WaitOptions {
 
 /** The options of `RaftNode.propose`. */
 export interface ProposeOptions extends WaitOptions {
-  /** From `newKey`. Commands with equal keys are applied once, and all get the first result. */
+  /**
+   * An idempotency key from `newKey`. A repeated key returns the first result and applies nothing.
+   */
   readonly key?: string;
 }
 
@@ -37,7 +39,7 @@ export interface RaftMember {
   readonly isVoter: boolean;
 }
 
-/** The parts that exist once the node is a member. */
+/** The components that are created once the node has joined a cluster. */
 interface Entered {
   readonly replica: Replica;
   readonly proposer: Proposer;
@@ -116,10 +118,10 @@ export class RaftNode implements AsyncDisposable {
   }
 
   /**
-   * Has every node apply a command, and resolves with the leader's result. Works on any node.
+   * Replicates a command to all nodes and resolves with the leader's result. Works on any node.
+   * @throws {QuorliteError} With the codes `unknown-outcome` and `forgotten`, the command may have
+   * been applied. With any other code, this call applied nothing.
    *
-   * @throws {QuorliteError} after `unknown-outcome` and `forgotten` the command may be applied or
-   *   not; after any other code this call has applied nothing
    * @example
    * const result = await node.propose(Buffer.from('increment'), { key: newKey() });
    */
@@ -178,7 +180,8 @@ export class RaftNode implements AsyncDisposable {
   }
 
   /**
-   * Transfers the leadership if it leads, and stops. It stays a member. Errors go to `stopped`.
+   * Stops the node, first transferring leadership if it is the leader. The node remains a cluster
+   * member. Errors are reported through the `stopped` promise.
    *
    * @example
    * await node.close();
@@ -199,7 +202,7 @@ export class RaftNode implements AsyncDisposable {
     return must(this.#opened, () => 'Create a node with RaftNode.open');
   }
 
-  /** Repeats an attempt that found no leader; with a key also one whose outcome is unknown. */
+  /** Retries while there is no leader. With an idempotency key, also retries unknown outcomes. */
   async #retry(what: string, options: ProposeOptions, attempt: Attempt): Promise<Uint8Array> {
     const { clock } = this.#node;
     const { timeoutMs = TIMEOUT_MS, key = '' } = options;
@@ -227,7 +230,7 @@ export class RaftNode implements AsyncDisposable {
     }
   }
 
-  /** Resolves with the result, or with `code: message`. */
+  /** Makes one attempt. Resolves with its result or with an error string, `code: message`. */
   #attempt(attempt: Attempt, timeoutMs: number): Promise<Uint8Array | string> {
     return new Promise((resolve) => {
       if (this.#closing !== null) resolve('stopping: the node has stopped');

@@ -16,7 +16,7 @@ export interface RaftNodeOptions {
   readonly address?: Address;
   /** The address to listen on. Default: `address`. */
   readonly listen?: Address;
-  /** Default: `address`. */
+  /** The node's unique name. Defaults to the value of `address`. */
   readonly id?: NodeId;
   /** The addresses of all nodes that form a new cluster, equal on each of them. */
   readonly founders?: readonly Address[];
@@ -28,7 +28,9 @@ export interface RaftNodeOptions {
   readonly secret?: string | null;
   /** The time without a heartbeat before an election starts. Default: 1000. */
   readonly electionTimeoutMs?: number;
-  /** The size of the log that causes a snapshot; half of it is then kept. Default: 32 MiB. */
+  /**
+   * Log size that triggers a snapshot. Half as many bytes of log are then kept. Default: 32 MiB.
+   */
   readonly compactBytes?: number;
   readonly logger?: Logger;
   readonly ports?: Partial<SystemPorts>;
@@ -41,11 +43,11 @@ export function hostOptions(
   const { address = null, founders = [], join = [] } = given;
   const { electionTimeoutMs = 1000, compactBytes = 32 * 1024 * 1024 } = given;
   if (founders.length > 0 && (join.length > 0 || !founders.includes(address ?? ''))) {
-    refuse('`founders` must include `address`, and cannot be combined with `join`');
+    refuse('option `founders` must include the `address` of this node, and `join` must be unset');
   }
   if (join.length > 0 && address === null) refuse('`join` needs `address`');
   if (!(electionTimeoutMs > 0 && compactBytes > 0)) {
-    refuse('`electionTimeoutMs` and `compactBytes` must be positive');
+    refuse('options `electionTimeoutMs` and `compactBytes` must be positive');
   }
   return {
     ...PLAIN_PARTICIPATION,
@@ -63,7 +65,7 @@ export function hostOptions(
     peerTls: null,
     electionTimeoutMs,
     heartbeatIntervalMs: electionTimeoutMs / 10,
-    // The machine runs in the cluster's own group, which never sleeps.
+    // Has no effect: the state machine runs in the cluster's own group, which is never suspended.
     sleepAfterMs: 60_000,
     compactBytes,
     trailingBytes: compactBytes / 2,

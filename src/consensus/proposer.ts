@@ -13,10 +13,13 @@ import { timeOfKey } from './kept-results.ts';
 const WAITING_BYTES_MAX = 32 * 1024 * 1024;
 const OVERHEAD_BYTES = 512;
 
-/** Limit on a key's clock skew. Evicting a future key would block all keys until its time. */
+/**
+ * How far an idempotency key's timestamp may be ahead of the leader's clock. Evicting a key from
+ * the future would cause all new keys to be rejected until that time.
+ */
 const KEY_AHEAD_MS_MAX = 60_000;
 
-/** Takes a command to the leader's log, in one attempt. Errors are texts: `code: message`. */
+/** Submits a command to the leader, without retries. Errors are strings: `code: message`. */
 export class Proposer {
   readonly #node: OpenedNode;
   readonly #replica: Replica;
@@ -57,7 +60,7 @@ export class Proposer {
     const { clock, random } = this.#node;
     const timeMs = Math.floor(clock.calendar());
     if (request.key !== '' && !(timeOfKey(request.key) <= timeMs + KEY_AHEAD_MS_MAX)) {
-      answer("invalid-request: the key is malformed, or ahead of the leader's clock", NO_BYTES);
+      answer('invalid-request: the idempotency key is malformed or dated in the future', NO_BYTES);
       return;
     }
     const bytes = OVERHEAD_BYTES + request.command.length;
@@ -87,10 +90,11 @@ export class Proposer {
 
 /** Returns the error text for a failed proposal. */
 function errorOf(outcome: ProposalOutcome): string {
-  if (outcome.kind === 'applied') return 'forgotten: the key is too old to tell if it was used';
+  if (outcome.kind === 'applied')
+    return 'forgotten: the idempotency key is too old to check whether the command already ran';
   if (outcome.kind === 'unknown') return `unknown-outcome: ${outcome.reason}`;
   if (outcome.kind === 'superseded') return 'no-leader: the leader changed';
   if (outcome.reason === 'disk-full') return "disk-full: the leader's disk is full";
-  if (outcome.reason === 'overloaded') return 'overloaded: too many entries are not committed';
+  if (outcome.reason === 'overloaded') return 'overloaded: too many log entries await commit';
   return 'no-leader: there is no leader; check that a majority of the nodes is running';
 }

@@ -28,7 +28,9 @@ export interface GrpcListenerOptions {
   readonly connectionsMax?: number;
   /** Interceptors for every call, including reflection calls. */
   readonly interceptors?: readonly ServerInterceptor[];
-  /** Does the TLS handshake, then calls `serve` or closes the socket; missing: no encryption. */
+  /**
+   * Performs the TLS handshake, then calls `serve` or closes the socket. Omit it to disable TLS.
+   */
   readonly secure?: ((socket: Socket, serve: (secure: Socket) => void) => void) | undefined;
 }
 
@@ -47,7 +49,7 @@ const CONNECTION_OPTIONS = {
   // A connection that does not answer a ping is closed, which cancels its calls.
   'grpc.keepalive_time_ms': 30_000,
   'grpc.keepalive_timeout_ms': 20_000,
-  // Clients reconnect with their next call.
+  // Close idle connections. Clients reconnect on their next call.
   'grpc.max_connection_idle_ms': 300_000,
 };
 

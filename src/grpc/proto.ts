@@ -9,14 +9,14 @@ const DIRECTORY = fileURLToPath(new URL('../../proto', import.meta.url));
 
 /** A service in a file of the package's directory `proto`. */
 export interface ServiceName {
-  /** Such as `resqlite/raft.proto`. */
+  /** The path of the `.proto` file, such as `resqlite/raft.proto`. */
   readonly file: string;
-  /** Such as `proto_raft.Raft`. */
+  /** The fully qualified service name, such as `proto_raft.Raft`. */
   readonly name: string;
 }
 
 /**
- * Reads files of the directory `proto`. In decoded messages, fields keep the names of the file,
+ * Reads files of the directory `proto`. In decoded messages, fields keep their declared names,
  * missing fields have their defaults (null for a message), 64-bit integers and enums are strings,
  * and a `oneof` is a field with the name of the member that is set.
  *

@@ -183,7 +183,7 @@ class IncomingHandshake implements ConnectionOwner {
   #hello: Uint8Array = NO_BYTES;
   /** The peer's identity. Set when the welcome frame is sent, before the peer confirms. */
   #identity: Identity | null = null;
-  /** Whether the hello had a valid proof. */
+  /** Whether the peer's hello frame was signed with the correct cluster secret. */
   #hasSecret = false;
 
   constructor(
@@ -217,7 +217,10 @@ class IncomingHandshake implements ConnectionOwner {
   onPreamble(connection: Connection, bytes: Uint8Array | null): void {
     const theirs = bytes && decodePreamble(bytes);
     if (bytes === null || theirs === null) {
-      this.#closeWith(encodeText(WRONG_PORT_MESSAGE), 'it does not speak the peer protocol');
+      this.#closeWith(
+        encodeText(WRONG_PORT_MESSAGE),
+        'the remote side does not use the peer protocol',
+      );
       return;
     }
     const ours = makePreamble(this.#context, theirs.channel);
@@ -266,7 +269,7 @@ class IncomingHandshake implements ConnectionOwner {
 
   #onConfirm(connection: Connection, frame: Frame, identity: Identity): void {
     if (frame.kind !== CONNECTION_KINDS.confirm) {
-      this.#refuse({ reason: 'a confirmation was expected', self: false });
+      this.#refuse({ reason: 'expected a handshake confirmation frame', self: false });
       return;
     }
     this.#timer.cancel();
@@ -276,7 +279,7 @@ class IncomingHandshake implements ConnectionOwner {
 
   #refuse(refusal: Refusal): void {
     if (this.#transcript === null) return;
-    // With a real signature, any client could check guesses of the secret offline.
+    // Do not sign a refusal for an unauthenticated client: it could brute-force the secret offline.
     const isHidden = this.#context.secret !== null && !this.#hasSecret;
     const secret = isHidden ? hexadecimal(this.#context.random, 32) : this.#context.secret;
     this.#closeWith(encodeRefusal(refusal, this.#hello, this.#transcript, secret), refusal.reason);

@@ -61,8 +61,8 @@ class Side {
     return new Promise((resolve) => {
       let [ended, inside] = [0, true];
       this.calls.call(to, question, (result) => {
-        assert.equal(inside, false, 'ended inside call()');
-        assert.equal(++ended, 1, 'ended twice');
+        assert.equal(inside, false, 'the call completed synchronously');
+        assert.equal(++ended, 1, 'the call completed twice');
         resolve(result);
       });
       inside = false;
@@ -93,7 +93,7 @@ describe('Calls', () => {
     pair.b.calls.handle(0, 0xffff, (_from, _body, answer) => answer('the last topic', EMPTY));
     const asked = [...groups, 4].map((group) => pair.a.ask('b', { group }));
     const answers = (await Promise.all(asked)).map((result) => !result.ok && result.message);
-    const unknown = 'not-ready: Group 4 has no handler for topic 1 here';
+    const unknown = 'not-ready: Group 4 has no handler for request type 1 on this node';
     assert.deepEqual(answers, ['0', '3', '4294967295', unknown]);
   });
 
@@ -106,7 +106,7 @@ describe('Calls', () => {
       message: 'no-leader: Cannot say',
     });
     const unknown = await pair.a.ask('b', { topic: 2 });
-    assert.ok(!unknown.ok && /^not-ready: .* topic 2 here$/.test(unknown.message));
+    assert.ok(!unknown.ok && /^not-ready: .* type 2 on this node$/.test(unknown.message));
   });
 
   test('responses are matched to their calls in any order', async () => {
@@ -178,7 +178,7 @@ describe('Calls', () => {
     await using pair = await new Pair().start();
     pair.b.calls.handle(3, 1, (_from, _body, answer) => {
       answer(null, EMPTY);
-      return () => assert.fail('the call was answered');
+      return () => assert.fail('an answered call must not be cancelled');
     });
     const question = { group: 3, topic: 1, body: BODY, timeoutMs: 5000 };
     const failed = Promise.withResolvers<CallResult>();
@@ -204,7 +204,7 @@ describe('Calls', () => {
 
   test('a response is dropped if the caller has reconnected since the request', async () => {
     await using pair = await new Pair().start();
-    let late: Answer = () => assert.fail('not asked yet');
+    let late: Answer = () => assert.fail('the handler has not received the call yet');
     pair.b.calls.handle(3, 1, (_from, _body, answer) => {
       late = answer;
       pair.a.transport.disconnect('b', 'a test');
@@ -212,7 +212,7 @@ describe('Calls', () => {
     assert.equal(failure(await pair.a.ask('b')), 'disconnected');
     const { node } = pair.a;
     await node.until(() => node.isConnectedTo('b'), 'the next connection');
-    await pair.b.node.until(() => pair.b.node.log.includes('-a'), 'the end');
+    await pair.b.node.until(() => pair.b.node.log.includes('-a'), 'the disconnect');
     const before = node.packets.length;
     late(null, EMPTY);
     pair.b.calls.handle(3, 2, (_from, _body, answer) => answer(null, EMPTY));

@@ -21,7 +21,7 @@ export type CallResult =
 
 /** Why a call failed. This also determines whether the peer may have executed it. */
 export type CallFailure =
-  /** It was not sent: nothing was done. */
+  /** The request was not sent, so the peer did not execute it. */
   | 'not-connected'
   /** Too many calls are unanswered, or the queue to the peer is full: nothing was done. */
   | 'overloaded'
@@ -127,17 +127,18 @@ export class Calls {
       });
       return () => {};
     };
-    if (this.#closed) return fail('stopping', `Cannot ask ${to}: this node is shutting down`);
+    if (this.#closed)
+      return fail('stopping', `Cannot send a request to ${to}: this node is shutting down`);
     const count = this.#countOf.get(to) ?? 0;
     if (count >= this.#outstandingMax) {
-      return fail('overloaded', `Cannot ask ${to}: ${count} calls are unanswered`);
+      return fail('overloaded', `Cannot send a request to ${to}: ${count} are already pending`);
     }
     const callId = ++this.#lastId;
     const packet: Packet = { kind: 'call', callId, group, topic, body };
     if (!this.#transport.send(to, packet)) {
       return fail(
         'not-connected',
-        `Cannot ask ${to}: it is not connected, or its send queue is full`,
+        `Cannot send a request to ${to}: it is not connected, or its send queue is full`,
       );
     }
     if (this.#lost.size > 0 && this.#lost.delete(to)) this.#renewals++;
@@ -155,7 +156,7 @@ export class Calls {
   /** Registers the handler for calls of `topic` to `group`. Only one may be registered. */
   handle(group: GroupId, topic: number, handler: CallHandler): void {
     const handlers = this.#handlers.get(group) ?? new Map<number, CallHandler>();
-    assert(!handlers.has(topic), () => `Topic ${topic} of group ${group} has a handler`);
+    assert(!handlers.has(topic), () => `Topic ${topic} of group ${group} already has a handler`);
     handlers.set(topic, handler);
     this.#handlers.set(group, handlers);
   }
@@ -237,7 +238,10 @@ export class Calls {
     const handler = this.#handlers.get(group)?.get(topic);
     if (this.#closed) answer('stopping: This node is shutting down', NO_BYTES);
     else if (handler === undefined) {
-      answer(`not-ready: Group ${group} has no handler for topic ${topic} here`, NO_BYTES);
+      answer(
+        `not-ready: Group ${group} has no handler for request type ${topic} on this node`,
+        NO_BYTES,
+      );
     } else {
       const endWork = handler(from, body, answer);
       if (typeof endWork === 'function' && !answered) this.#keepEnding(from, callId, endWork);

@@ -14,7 +14,7 @@ const KINDS: readonly ChainMessage['kind'][] = [
   'fenced',
 ];
 
-/** Encodes a chain replication message as the body of a `note` packet (docs/wire.md). */
+/** Encodes a chain replication message as the body of a one-way packet (docs/wire.md). */
 export function encodeChainMessage(message: ChainMessage): Uint8Array {
   const entries = message.kind === 'forward' ? message.entries : [];
   const writer = new ByteWriter(entries.reduce((sum, { data }) => sum + data.length + 17, 64));

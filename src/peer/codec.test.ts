@@ -79,7 +79,10 @@ describe('packets', () => {
         const bit = where % (bytes.length * 8);
         bytes[bit >>> 3] = (bytes[bit >>> 3] ?? 0) ^ (1 << (bit & 7));
         const seen = decodeAll(bytes);
-        assert.ok(seen.length === 1 && typeof seen[0] === 'string', `bit ${bit} unnoticed`);
+        assert.ok(
+          seen.length === 1 && typeof seen[0] === 'string',
+          `flipped bit ${bit} was not detected`,
+        );
       }),
       { numRuns: 2000 },
     );
@@ -117,7 +120,7 @@ describe('packets', () => {
       .f64(0)
       .varint(2 ** 50);
     const frame = { kind: 36, flags: 0, group: 1, payload: writer.copy() };
-    assert.equal(decodePacket(frame, ENDS), 'a malformed frame of kind 36');
+    assert.equal(decodePacket(frame, ENDS), 'received a malformed frame of kind 36');
   });
 
   test('entries of an append are views of the frame', () => {

@@ -57,8 +57,8 @@ export function encodePacket(writer: ByteWriter, packet: Packet): void {
 export function decodePacket(frame: Frame, ends: Ends): Packet | string {
   const reader = new ByteReader(frame.payload);
   const packet = read(frame, reader, ends);
-  if (packet === null) return `a frame of unknown kind ${frame.kind}`;
-  if (reader.failed || reader.left > 0) return `a malformed frame of kind ${frame.kind}`;
+  if (packet === null) return `received a frame of unknown kind ${frame.kind}`;
+  if (reader.failed || reader.left > 0) return `received a malformed frame of kind ${frame.kind}`;
   return packet;
 }
 

@@ -59,11 +59,11 @@ export class Connection {
     this.outbox = new Outbox(socket, outboxBytesMax);
     this.#socket.on('data', (chunk: Buffer) => this.#onData(chunk));
     // React to whichever event comes first, because queued writes can delay `close`.
-    this.#socket.on('end', () => this.#end('the other side closed it'));
+    this.#socket.on('end', () => this.#end('the other side closed the connection'));
     this.#socket.on('error', (error) =>
       this.#end(connectionProblem(error), error instanceof TunnelRefusal),
     );
-    this.#socket.on('close', () => this.#end('it was closed'));
+    this.#socket.on('close', () => this.#end('the connection was closed'));
   }
 
   get ended(): boolean {

@@ -50,12 +50,12 @@ export function makePreamble(context: PeerContext, channel: Channel): Uint8Array
 /** Returns why the peer's preamble is incompatible with this node, or null if it is compatible. */
 export function preambleProblem(context: PeerContext, preamble: Preamble): string | null {
   if (preamble.version !== PROTOCOL_VERSION) {
-    return `it speaks peer protocol ${preamble.version} and this node ${PROTOCOL_VERSION}`;
+    return `the peer uses protocol version ${preamble.version}, this node uses ${PROTOCOL_VERSION}`;
   }
   if (preamble.secret === (context.secret !== null)) return null;
   return preamble.secret
-    ? 'it has a cluster secret and this node has none'
-    : 'it has no cluster secret and this node requires one';
+    ? 'the peer has a cluster secret and this node has none'
+    : 'the peer has no cluster secret and this node requires one';
 }
 
 /** Returns why a peer with this identity must be rejected, or null to accept it. */

@@ -311,7 +311,7 @@ export class Link implements ConnectionOwner {
   }
 }
 
-/** The address in ASCII, which an HTTP header needs. */
+/** Converts an address to ASCII, for use in an HTTP header. */
 function authorityOf(address: Address): Address {
   return URL.parse(`http://${address}`)?.host ?? 'unknown';
 }

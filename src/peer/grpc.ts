@@ -1,6 +1,6 @@
 /*
- * This uses Node's HTTP/2 and not grpc-js, whose client cannot take a socket. So dialling, TLS and
- * the limits before authentication are the same code as for TCP.
+ * This file uses Node's HTTP/2 module because the grpc-js client cannot use an existing socket.
+ * That way gRPC shares the code for dialling, TLS and pre-authentication limits with plain TCP.
  */
 
 import {
@@ -82,7 +82,7 @@ function watch(session: Http2Session, stream: TunnelStream): void {
 
 function explain(error: NodeJS.ErrnoException): Error {
   const isOther = error.code === 'ERR_HTTP2_ERROR';
-  return isOther ? new TunnelRefusal('grpc', 'the answer is not HTTP/2') : error;
+  return isOther ? new TunnelRefusal('grpc', 'the response is not HTTP/2') : error;
 }
 
 function attach(call: Http2Stream, stream: TunnelStream): void {

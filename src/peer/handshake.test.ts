@@ -140,7 +140,7 @@ describe('the handshake', () => {
     const seen = decodeRefusal(forged, payload, transcript, 'one');
     assert.match(
       seen?.reason ?? '',
-      /^the remote node does not have.*it says: not-member: go away/,
+      /^the remote node does not have.*it reported: not-member: go away/,
     );
     assert.equal(seen?.self, false);
   });

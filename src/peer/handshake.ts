@@ -128,12 +128,12 @@ export function decodeHello(
   transcript: Transcript,
   secret: string | null,
 ): Identity | string {
-  if (frame.kind !== CONNECTION_KINDS.hello) return 'a hello was expected';
+  if (frame.kind !== CONNECTION_KINDS.hello) return 'expected a hello frame in the handshake';
   const { said, proof } = unsign(frame.payload, secret);
   if (!proves(proof, prove(secret, 'dialler', [said], transcript))) {
     return 'the two nodes have different cluster secrets';
   }
-  return decodeIdentity(said) ?? 'the hello is malformed';
+  return decodeIdentity(said) ?? 'the hello frame of the handshake is malformed';
 }
 
 /** Encodes and signs the welcome frame with which a node accepts `hello`. */
@@ -155,12 +155,12 @@ export function decodeWelcome(
   transcript: Transcript,
   secret: string | null,
 ): Identity | string {
-  if (frame.kind !== CONNECTION_KINDS.welcome) return 'a welcome was expected';
+  if (frame.kind !== CONNECTION_KINDS.welcome) return 'expected a welcome frame in the handshake';
   const { said, proof } = unsign(frame.payload, secret);
   if (!proves(proof, prove(secret, 'acceptor', [hello, said], transcript))) {
     return WRONG_SECRET;
   }
-  return decodeIdentity(said) ?? 'the welcome is malformed';
+  return decodeIdentity(said) ?? 'the welcome frame of the handshake is malformed';
 }
 
 /** Encodes and signs the frame that rejects a hello. `hello` is that hello's payload. */
@@ -193,7 +193,7 @@ export function decodeRefusal(
   const flags = reader.u8();
   const reason = reader.text();
   if (!proves(proof, prove(secret, 'refusal', [hello, said], transcript))) {
-    return { reason: `${WRONG_SECRET}; it says: ${reason}`, self: false };
+    return { reason: `${WRONG_SECRET}; it reported: ${reason}`, self: false };
   }
   if (reader.failed || reader.left > 0 || (flags & ~SELF) !== 0) return null;
   return { reason, self: flags === SELF };

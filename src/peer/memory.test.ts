@@ -32,7 +32,7 @@ test('partition() keeps sides apart until heal()', async () => {
   await a.until(() => a.transport.connected().length === 2, 'two connections');
   await b.until(() => b.transport.connected().length === 2, 'two connections');
   network.partition(['a'], ['b', 'c']);
-  await a.until(() => a.log.includes('-b') && a.log.includes('-c'), 'both ends');
+  await a.until(() => a.log.includes('-b') && a.log.includes('-c'), 'both disconnects');
   assert.deepEqual(
     b.transport.connected().map(({ id }) => id),
     ['c'],
@@ -66,7 +66,7 @@ test('the schedule option controls when packets are delivered', async () => {
   const [a, b] = await nodes.pair();
   a.transport.send('b', numbered(0x8000, 1));
   a.transport.send('b', numbered(1, 2));
-  await b.until(() => b.packets.length === 1, 'the control way');
+  await b.until(() => b.packets.length === 1, 'the packet on the control channel');
   assert.deepEqual(b.packets[0]?.packet, numbered(1, 2));
   for (const deliver of held) deliver();
   assert.equal(b.packets.length, 2);

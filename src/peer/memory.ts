@@ -236,7 +236,7 @@ export class MemoryTransport implements Transport {
   #deliver(from: NodeId, bytes: Uint8Array): void {
     new FrameReader(DEFAULT_LIMITS.frameBytesMax).push(bytes, (frame) => {
       const packet = decodePacket(frame, { from, to: this.id });
-      if (typeof packet === 'string') assert(false, () => `Cannot read back ${packet}`);
+      if (typeof packet === 'string') assert(false, () => `Cannot decode a packet: ${packet}`);
       else this.#events?.onPacket(from, packet);
       return true;
     });

@@ -81,7 +81,7 @@ export class Peer implements ConnectionOwner {
   attachIncoming(connection: Connection, identity: Identity): void {
     this.#setIdentity(identity);
     // A second socket on one channel means that the peer has abandoned the first.
-    if (this.#incomingOf(connection.channel) !== null) this.end('it connected again', 'soon');
+    if (this.#incomingOf(connection.channel) !== null) this.end('the peer reconnected', 'soon');
     this.#identity = identity;
     connection.owner = this;
     if (connection.channel === 'control') this.#control = connection;

@@ -59,7 +59,7 @@ export class Proxy {
     }
   }
 
-  /** Resets the connection of that number, counted from the oldest. */
+  /** Resets the `nth` connection, counting from the oldest. */
   cut(nth: number): void {
     const ends = [...this.#ends][nth];
     ends?.dialler.resetAndDestroy();

@@ -85,9 +85,9 @@ test('start() gives advice for an invalid address', async () => {
 for (const [who, bytes] of [
   ['an HTTP client', encodeText('GET / HTTP/1.1\r\nHost: a\r\n\r\n')],
   ['a TLS client', Uint8Array.of(22, 3, 1, 2, 0, 1, 0, 1, 252, 3, 3, 0, 0, 0, 0, 0)],
-  ['who begins like a node', encodeText('QUORLIGHT')],
+  ['a client with an almost valid preamble', encodeText('QUORLIGHT')],
   [
-    'a node of no known channel',
+    'a node that requests an unknown channel',
     encodeText(`QUORLITE${String.fromCharCode(PROTOCOL_VERSION)}\u{0}\u{9}${'x'.repeat(30)}`),
   ],
 ] as const) {
@@ -102,15 +102,20 @@ for (const [who, bytes] of [
 }
 
 for (const [what, left, right, reason] of [
-  ['another', 'one', 'two', /not have the cluster secret.*it says: the two nodes have diff/],
-  ['no', null, 'two', /refused: it has a cluster secret and this node has none/],
-  ['an unexpected', 'one', null, /refused: it has no cluster secret and this node requires one/],
+  ['another', 'one', 'two', /not have the cluster secret.*it reported: the two nodes have diff/],
+  ['no', null, 'two', /refused: the peer has a cluster secret and this node has none/],
+  [
+    'an unexpected',
+    'one',
+    null,
+    /refused: the peer has no cluster secret and this node requires one/,
+  ],
 ] as const) {
   test(`a node with ${what} cluster secret is told why it is rejected`, async () => {
     await using diallers = new Stage(arena({ secret: left }));
     await using acceptors = new Stage(arena({ secret: right }));
     const [a, b] = [await diallers.start('a'), await acceptors.start('b')];
-    b.admitting = () => assert.fail('asked to admit a node that proved nothing');
+    b.admitting = () => assert.fail('admit() was called for an unauthenticated node');
     a.transport.connect([{ id: 'b', address: b.address }]);
     await a.until(() => a.log.length > 0, 'the refusal');
     assert.match(a.log.join(), reason);
@@ -135,7 +140,7 @@ test('a client without the secret gets no signature to check guesses against', a
   new FrameReader(1024).push(bytes.subarray(dialler.length), (frame) => {
     return reasons.push(decodeRefusal(frame, new Uint8Array(), transcript, 'weak')?.reason) > 0;
   });
-  assert.match(reasons.join(), /not have the cluster secret.*it says/);
+  assert.match(reasons.join(), /not have the cluster secret.*it reported/);
 });
 
 test('a listener with another protocol or protocol version is reported', async () => {
@@ -147,7 +152,7 @@ test('a listener with another protocol or protocol version is reported', async (
   });
   for (const [bytes, reason] of [
     [encodeText('SSH-2.0-OpenSSH_9.2\r\n'), /is not a quorlite node/],
-    [later, /it speaks peer protocol 3 and this node 2/],
+    [later, /the peer uses protocol version 3, this node uses 2/],
   ] as const) {
     await using server = createServer((socket) => {
       socket.on('error', () => {});
@@ -183,9 +188,9 @@ test('the same id with another data directory is subject to admit()', async () =
   assert.deepEqual(usurper.log, ['refused: wrong-incarnation: again']);
   a.admitting = () => null;
   usurper.transport.disconnect('a', 'a test');
-  await a.until(() => a.log.length >= 3, 'the admitted one');
+  await a.until(() => a.log.length >= 3, 'the admitted node to connect');
   assert.deepEqual(a.log.slice(0, 3), ['+b', '-b', '+b']);
-  await b.until(() => b.log.includes('-a'), 'the end');
+  await b.until(() => b.log.includes('-a'), 'the disconnect');
 });
 
 test('a refusal from a peer that was only dialled back is not reported', async () => {
@@ -203,7 +208,7 @@ test('a refusal from a peer that was only dialled back is not reported', async (
     };
   });
   a.transport.connect([{ id: 'b', address: b.address }]);
-  await a.until(() => a.log.length > 0, 'the problem at the side that dials');
+  await a.until(() => a.log.length > 0, 'an error on the dialling node');
   await told;
   assert.deepEqual(b.log, []);
 });
@@ -223,7 +228,10 @@ test('a node warns when peers cannot reach its advertised address', async () => 
     });
   }
   assert.deepEqual(warnings, [
-    ['peer can be reached but does not reach this node', { peer: 'b', advertised: '127.0.0.1:1' }],
+    [
+      'peer is reachable but has not connected back to this node',
+      { peer: 'b', advertised: '127.0.0.1:1' },
+    ],
   ]);
   assert.deepEqual(a.log, []);
 });
@@ -248,7 +256,7 @@ test('two names of one address make one connection', async () => {
 });
 
 test('flush() gives the bytes to the kernel before it returns', async () => {
-  // The main thread blocks right after flush(), so nothing later in its loop can have sent them.
+  // The main thread blocks right after flush(), so only flush() itself can have sent the packets.
   const shared = new Int32Array(new SharedArrayBuffer(4));
   const worker = new Worker(
     `const { parentPort, workerData } = require('node:worker_threads');
@@ -300,8 +308,8 @@ test('a damaged byte ends the connection and nothing wrong is delivered', async 
     return copy;
   };
   a.transport.send('b', numbered(1, 1, 2000));
-  await b.until(() => b.log.includes('-a'), 'the end');
-  await a.until(() => a.log.includes('-b'), 'the end');
+  await b.until(() => b.log.includes('-a'), 'the disconnect');
+  await a.until(() => a.log.includes('-b'), 'the disconnect');
   assert.deepEqual(b.packets, []);
 });
 
@@ -312,7 +320,7 @@ test('connections that are cut at random come back, and packets flow again', asy
   const random = new Sfc32(3, 4);
   for (let round = 0; round < 40; round++) {
     const [atA, atB] = [a.log.length, b.log.length];
-    const down = a.until(() => a.log.length > atA, 'the end');
+    const down = a.until(() => a.log.length > atA, 'the disconnect');
     for (let cuts = below(random, 3); cuts >= 0; cuts--) proxy.cut(below(random, 2));
     await down;
     if (below(random, 2) === 0) proxy.cut(0);
@@ -337,12 +345,12 @@ test('connections that are cut at random come back, and packets flow again', asy
 test('an incoming connection from a restarted node skips the reconnect backoff', async () => {
   await using nodes = limited({ backoffMsMin: 60_000, backoffMsMax: 60_000 });
   const [a, b] = await nodes.pair();
-  const down = a.until(() => a.log.includes('-b'), 'the end');
+  const down = a.until(() => a.log.includes('-b'), 'the disconnect');
   await b.transport.close();
   await down;
   const again = await nodes.start('b', b.address);
   join(again, a);
-  await a.until(() => a.isConnectedTo('b'), 'the new life');
+  await a.until(() => a.isConnectedTo('b'), 'the restarted node to connect');
 });
 
 test('kill -9 of a peer is reported immediately', async () => {
@@ -350,10 +358,10 @@ test('kill -9 of a peer is reported immediately', async () => {
   const a = await nodes.start('a');
   const child = spawnNode(a.address);
   a.transport.connect([]);
-  await a.until(() => a.isConnectedTo('b'), 'the child');
+  await a.until(() => a.isConnectedTo('b'), 'the child process to connect');
   const before = performance.now();
   child.kill('SIGKILL');
-  await a.until(() => a.log.includes('-b'), 'its end');
+  await a.until(() => a.log.includes('-b'), 'the disconnect');
   // This must be well below the 5 s idle timeout, with a margin for a busy machine.
   assert.ok(performance.now() - before < 2500);
 });
@@ -362,7 +370,7 @@ test('R18: heartbeats overtake queued appends during a 128 MB transfer', async (
   await using nodes = new Stage(arena());
   const [a, b] = await nodes.pair();
   const total = 128;
-  // Most of this window is always waiting in the sender's queue.
+  // Number of appends in flight. Most of them are always waiting in the sender's queue.
   const window = 56;
   const overtakers: number[] = [];
   let [sent, received] = [0, 0];
@@ -388,8 +396,11 @@ test('R18: heartbeats overtake queued appends during a 128 MB transfer', async (
   feed();
   await b.until(() => received === total, 'all appends');
   assert.ok(overtakers.length >= total / 2, `${overtakers.length} heartbeats`);
-  // If heartbeats shared that queue, each would wait for about fifty appends.
-  assert.ok(Math.max(...overtakers) <= 16, `${Math.max(...overtakers)} appends came first`);
+  // If heartbeats shared the queue of the appends, each would wait for about fifty appends.
+  assert.ok(
+    Math.max(...overtakers) <= 16,
+    `${Math.max(...overtakers)} appends arrived before a heartbeat`,
+  );
 });
 
 const MEGABYTE = new Uint8Array(2 ** 20).fill(7);

@@ -189,7 +189,7 @@ export class TcpTransport implements Transport {
   #addLink(address: Address, id: NodeId | null, temporary: boolean): void {
     const at = parseAddress(address);
     if (at === null || at.port === 0) {
-      const reason = 'it is not of the form host:port';
+      const reason = 'the address is not of the form host:port';
       this.#context.logger.warn?.('peer address cannot be dialled', { address, id, reason });
       if (!temporary) this.#tell((events) => events.onRefused(address, reason));
       return;
@@ -212,7 +212,7 @@ export class TcpTransport implements Transport {
     link.stop();
     const peer = id === null ? undefined : this.#peers.get(id);
     const { outgoing } = peer ?? {};
-    if (outgoing === link || outgoing === null) peer?.end('it is not a peer any more', 'slow');
+    if (outgoing === link || outgoing === null) peer?.end('the node is no longer a peer', 'slow');
   }
 
   #peer(id: NodeId): Peer {
@@ -295,7 +295,7 @@ export class TcpTransport implements Transport {
   }
 
   #warnOneWay(peer: NodeId): void {
-    this.#context.logger.warn?.('peer can be reached but does not reach this node', {
+    this.#context.logger.warn?.('peer is reachable but has not connected back to this node', {
       peer,
       advertised: this.#hello.peerAddress,
     });
@@ -316,7 +316,8 @@ export class TcpTransport implements Transport {
         if (connection === null || connection.ended) continue;
         connection.ping();
         const silent = connection.isSilent(nowMs, limits.silenceMsMax);
-        if (silent && !stalled) peer.end(`it was silent for ${limits.silenceMsMax} ms`, 'soon');
+        if (silent && !stalled)
+          peer.end(`the peer sent nothing for ${limits.silenceMsMax} ms`, 'soon');
       }
       if (peer.waitedLong()) this.#warnOneWay(peer.id);
     }

@@ -68,7 +68,7 @@ function arena(tls: (id: string) => PeerTlsSettings | null, lines: string[] = []
 const good = settings();
 describeTransport('tcp with mutual TLS', () => arena(() => good));
 
-/** `a` dials `b`, which never succeeds; resolves when the lines of their logs match `wanted`. */
+/** Makes node `a` dial node `b`, expecting failure. Resolves when their logs match `wanted`. */
 async function failsToConnect(
   tls: Readonly<Record<string, PeerTlsSettings | null>>,
   ...wanted: readonly RegExp[]
@@ -86,7 +86,7 @@ async function failsToConnect(
 async function until(condition: () => boolean, what: string): Promise<void> {
   const deadline = performance.now() + 5000;
   while (!condition()) {
-    assert.ok(performance.now() < deadline, `waited in vain for ${what}`);
+    assert.ok(performance.now() < deadline, `timed out waiting for ${what}`);
     const { promise, resolve } = Promise.withResolvers<void>();
     setImmediate(resolve);
     await promise;
@@ -96,7 +96,7 @@ async function until(condition: () => boolean, what: string): Promise<void> {
 test('a certificate for the wrong name is rejected, and both names are logged', async () => {
   await failsToConnect(
     { a: good, b: settings({ names: ['db2.example', '10.0.0.2'] }) },
-    /^warn Cannot verify .*its certificate is for db2.example, 10.0.0.2, expected 127.0.0.1/,
+    /^warn Cannot verify .*the remote certificate is for db2.example, 10.0.0.2, expected 127.0.0.1/,
   );
 });
 
@@ -104,8 +104,8 @@ test('a node with an untrusted certificate is told why it is rejected', async ()
   const by = new Authority('stranger');
   await failsToConnect(
     { a: settings({}, { by }), b: good },
-    /^warn Rejected .*not accepted here, CN=stranger/,
-    /^debug refused by a peer .*TLS: its certificate comes from an authority that is not accepted/,
+    /^warn Rejected .*untrusted authority: CN=stranger/,
+    /^debug refused by a peer .*TLS: the remote certificate was issued by an untrusted/,
   );
   await failsToConnect({ a: good, b: settings({}, { by }) }, /^warn Cannot verify .*CN=stranger/);
 });
@@ -113,10 +113,13 @@ test('a node with an untrusted certificate is told why it is rejected', async ()
 test('expired and not yet valid certificates are reported as such', async () => {
   const expired = settings({ from: daysFromNow(-3), to: daysFromNow(-2) });
   const early = settings({ from: daysFromNow(2), to: daysFromNow(3) });
-  await failsToConnect({ a: expired, b: good }, /^warn Rejected .*its certificate expired on /);
+  await failsToConnect(
+    { a: expired, b: good },
+    /^warn Rejected .*the remote certificate expired on /,
+  );
   await failsToConnect(
     { a: good, b: expired },
-    /^warn Cannot verify .*its certificate expired on /,
+    /^warn Cannot verify .*the remote certificate expired on /,
   );
   await failsToConnect({ a: good, b: early }, /^warn Cannot verify .*is not valid before /);
 });
@@ -124,7 +127,7 @@ test('expired and not yet valid certificates are reported as such', async () => 
 test('the common name is checked on both sides', async () => {
   const strict = settings({}, { verifyCommonName: 'node' });
   const other = settings({ commonName: 'guest' });
-  const problem = /the common name of its certificate is guest, expected node/;
+  const problem = /the common name of the remote certificate is guest, expected node/;
   await failsToConnect({ a: other, b: strict }, new RegExp(`^warn Rejected .*${problem.source}`));
   await failsToConnect(
     { a: strict, b: other },

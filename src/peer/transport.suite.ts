@@ -51,7 +51,7 @@ export function helloOf(id: NodeId, peerAddress: Address = '127.0.0.1:0'): Hello
   };
 }
 
-/** Builds a `note` packet of `bytes` bytes, with `value` in the first four. */
+/** Builds a one-way packet of `bytes` bytes, with `value` in the first four. */
 export function numbered(topic: number, value: number, bytes = 4): Packet {
   const body = new Uint8Array(bytes);
   new DataView(body.buffer).setUint32(0, value);
@@ -119,7 +119,7 @@ export class Recorder implements TransportEvents {
     return new Promise((resolve, reject) => {
       const failure = setTimeout(() => {
         this.#watchers.delete(look);
-        reject(new Error(`${this.id}: waited in vain for ${what}; saw ${this.log.join(', ')}`));
+        reject(new Error(`${this.id}: timed out waiting for ${what}; saw ${this.log.join(', ')}`));
       }, PATIENCE_MS);
       const look = (): void => {
         if (!condition()) return;
@@ -139,7 +139,7 @@ export class Recorder implements TransportEvents {
   }
 
   #told(): void {
-    assert.ok(!this.inside, 'an event came from inside a call');
+    assert.ok(!this.inside, 'the transport emitted an event from inside one of its methods');
     for (const look of this.#watchers) look();
   }
 }
@@ -153,7 +153,7 @@ export interface Arena {
 }
 
 /**
- * An arena on free loopback ports, for transports that report their `address` after `start`.
+ * Creates a test network on free loopback ports. Transports must set `address` in `start`.
  *
  * @example
  * const arena = loopbackArena(makeMyTransport, { secret: 'test' });
@@ -172,11 +172,11 @@ export function loopbackArena(make: TransportFactory, options: Partial<TcpOption
         ...options,
       }),
     addressOf: ({ address }: ReturnType<TransportFactory>) =>
-      address ?? assert.fail('The transport has no property address'),
+      address ?? assert.fail('The transport has no "address" property'),
   };
 }
 
-/** Starts test nodes in an arena and closes them when it is disposed. */
+/** Starts test nodes on a test network and closes them when it is disposed. */
 export class Stage {
   readonly #arena: Arena;
   readonly #nodes: Recorder[] = [];
@@ -371,7 +371,7 @@ function testConnecting(stage: () => Stage): void {
       await node.until(() => node.transport.connected().length === 2, 'two connections');
     }
     await c.transport.close();
-    await a.until(() => a.log.includes('-c'), 'the end');
+    await a.until(() => a.log.includes('-c'), 'the disconnect');
     assert.ok(a.transport.send('b', numbered(1, 1)));
     await b.until(() => b.packets.length === 1, 'a packet');
   });
@@ -387,7 +387,7 @@ function testEnding(stage: () => Stage): void {
     await a.until(() => a.isConnectedTo('b'), 'a connection');
     assert.equal(a.transport.send('b', numbered(1, 1)), true);
     await b.transport.close();
-    await a.until(() => !a.isConnectedTo('b'), 'its end');
+    await a.until(() => !a.isConnectedTo('b'), 'the disconnect');
     assert.equal(a.transport.send('b', numbered(1, 1)), false);
     assert.equal(b.transport.send('a', numbered(1, 1)), false);
   });
@@ -397,7 +397,7 @@ function testEnding(stage: () => Stage): void {
     const [a, b] = await nodes.pair();
     const before = performance.now();
     await b.transport.close();
-    await a.until(() => a.log.includes('-b'), 'the end');
+    await a.until(() => a.log.includes('-b'), 'the disconnect');
     assert.ok(performance.now() - before < 2500);
     assert.deepEqual(a.log, ['+b', '-b']);
     assert.deepEqual(b.log, ['+a']);
@@ -410,8 +410,8 @@ function testEnding(stage: () => Stage): void {
     b.transport.flush();
     a.quietly(() => a.transport.disconnect('b', 'a test'));
     assert.equal(a.transport.send('b', numbered(1, 1)), false);
-    await a.until(() => a.log.includes('-b'), 'its end');
-    await b.until(() => b.log.includes('-a'), 'its end');
+    await a.until(() => a.log.includes('-b'), 'the disconnect');
+    await b.until(() => b.log.includes('-a'), 'the disconnect');
     assert.deepEqual(a.packets, []);
     await a.until(() => a.log.length === 3, 'the next connection');
   });
@@ -423,8 +423,8 @@ function testEnding(stage: () => Stage): void {
     a.admitting = () => 'removed';
     a.quietly(() => a.transport.connect([]));
     b.quietly(() => b.transport.connect([]));
-    await a.until(() => a.log.includes('-b'), 'its end');
-    await b.until(() => b.log.includes('-a'), 'its end');
+    await a.until(() => a.log.includes('-b'), 'the disconnect');
+    await b.until(() => b.log.includes('-a'), 'the disconnect');
     assert.deepEqual([...a.transport.connected(), ...b.transport.connected()], []);
   });
 
@@ -435,7 +435,7 @@ function testEnding(stage: () => Stage): void {
     b.transport.flush();
     await a.transport.close();
     const { length } = a.packets;
-    await b.until(() => b.log.includes('-a'), 'its end');
+    await b.until(() => b.log.includes('-a'), 'the disconnect');
     await a.transport.close();
     a.transport.connect([{ id: 'b', address: b.address }]);
     a.transport.flush();

@@ -45,8 +45,8 @@ for (const name of ['websocket', 'grpc'] as const) {
     const [one, two] = [stage(name, { secret: 'one' }), stage(name, { secret: 'two' })];
     assert.match(await refusal(one, two), /does not have the cluster secret/);
     const foreign = stage(name, { tls: tlsBy(new Authority('other'), name) });
-    assert.match(await refusal(foreign, stage(name, { tls })), /authority that is not accepted/);
-    assert.match(await refusal(stage(name), stage(name, { tls })), /TLS to all or none/);
+    assert.match(await refusal(foreign, stage(name, { tls })), /untrusted authority/);
+    assert.match(await refusal(stage(name), stage(name, { tls })), /TLS on all nodes or on none/);
   });
 }
 
@@ -57,7 +57,7 @@ for (const name of TRANSPORT_NAMES) {
     test(`${name}: dialling a node with ${other} says what to do`, async () => {
       for (const options of [{}, { tls }]) {
         const reason = await refusal(stage(name, options), stage(other, options));
-        assert.match(reason, /^refused: .*give all nodes the same --peer-transport/);
+        assert.match(reason, /^refused: .*use the same --peer-transport/);
       }
     });
   }
@@ -113,8 +113,8 @@ for (const name of TRANSPORT_NAMES) {
     const [a, b, proxy] = await proxied(nodes);
     await using _ = proxy;
     proxy.clog();
-    await a.until(() => a.log.includes('-b'), 'the end');
-    await b.until(() => b.log.includes('-a'), 'the end');
+    await a.until(() => a.log.includes('-b'), 'the disconnect');
+    await b.until(() => b.log.includes('-a'), 'the disconnect');
   });
 }
 

@@ -7,7 +7,8 @@ import type { Address } from '../base/ids.ts';
 export const CHUNK_BYTES_MAX: number = 64 * 1024;
 
 /** Advice for the operator when two nodes use incompatible transports. */
-export const SAME_TRANSPORT = 'give all nodes the same --peer-transport, and TLS to all or none';
+export const SAME_TRANSPORT =
+  'use the same --peer-transport on all nodes, and enable TLS on all nodes or on none';
 
 /**
  * A protocol between the socket (with its TLS) and the peer handshake. Each socket carries one
@@ -32,7 +33,7 @@ export interface Carrier {
 /** The other side does not speak the protocol of the tunnel; only an operator can change that. */
 export class TunnelRefusal extends Error {
   constructor(transport: string, detail: string) {
-    super(`it does not accept the peer transport ${transport} (${detail}); ${SAME_TRANSPORT}`);
+    super(`the remote node rejects peer transport ${transport} (${detail}); ${SAME_TRANSPORT}`);
     this.name = 'TunnelRefusal';
   }
 }
@@ -43,7 +44,7 @@ export function statusError(transport: string, status: number): Error {
   return status >= 500 ? new Error(detail) : new TunnelRefusal(transport, detail);
 }
 
-/** The bytes inside a tunnel. The stream and its socket close together. */
+/** The byte stream that a tunnel carries. The stream and its socket close together. */
 export class TunnelStream extends Duplex {
   readonly #socket: Socket;
   #carrier: Carrier | null = null;
@@ -51,7 +52,7 @@ export class TunnelStream extends Duplex {
   constructor(socket: Socket) {
     super();
     this.#socket = socket;
-    // Writes wait for `attach`.
+    // Buffer writes until `attach` is called.
     this.cork();
     socket.on('error', (error) => this.destroy(error));
     // Delay the close, so that the tunnel can report a more specific error first.

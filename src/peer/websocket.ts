@@ -39,7 +39,9 @@ function dial(socket: Socket, stream: TunnelStream, address: Address): void {
   });
   webSocket.on('error', (error: NodeJS.ErrnoException) => {
     const isOther = error.code?.startsWith('HPE_') === true;
-    stream.destroy(isOther ? new TunnelRefusal('websocket', 'the answer is not HTTP/1.1') : error);
+    stream.destroy(
+      isOther ? new TunnelRefusal('websocket', 'the response is not HTTP/1.1') : error,
+    );
   });
 }
 

@@ -34,7 +34,7 @@ export function committedInTerm(state: State, leader: Leader): boolean {
 export function commitTo(state: State, index: Index): void {
   assert(
     index <= state.log.last,
-    () => `Cannot commit ${index}: the log ends at ${state.log.last}`,
+    () => `Cannot commit entry ${index}: the log ends at ${state.log.last}`,
   );
   state.commit = Math.max(state.commit, index);
 }

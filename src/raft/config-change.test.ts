@@ -76,7 +76,7 @@ test('M9: a new node is not a voter until it is promoted', () => {
 test('M10: a member id cannot be reused with another data directory', () => {
   const stranger = { kind: 'add-learner', member: memberOf('n2', 'other') } as const;
   assert.match(refusal(THREE, stranger), /another data directory/);
-  assert.match(refusal(THREE, { kind: 'remove', id: 'n2' }, stranger), /named twice/);
+  assert.match(refusal(THREE, { kind: 'remove', id: 'n2' }, stranger), /appears twice/);
   const update = { kind: 'update', member: memberOf('n2', 'other') } as const;
   assert.match(refusal(THREE, update), /another data directory/);
   assert.match(refusal(THREE, { kind: 'add-learner', member: memberOf('n2') }), /already/);
@@ -96,7 +96,7 @@ test('a configuration has at most one witness, and at least one voter with data'
   );
   assert.deepEqual(config.voters, ['n1', 'n2', 'w']);
   const another = { ...witness, id: 'v' };
-  assert.match(refusal(config, { kind: 'add-learner', member: another }), /w is one: remove it/);
+  assert.match(refusal(config, { kind: 'add-learner', member: another }), /the witness w first/);
   const replaced = changed(
     config,
     { kind: 'remove', id: 'w' },
@@ -104,17 +104,17 @@ test('a configuration has at most one witness, and at least one voter with data'
   );
   assert.ok(replaced.members.includes(another));
   const without = ['n1', 'n2'].map((id): ConfigStep => ({ kind: 'remove', id }));
-  assert.match(refusal(config, ...without), /no voter with data/);
+  assert.match(refusal(config, ...without), /no voter that stores data/);
   const update = { kind: 'update', member: { ...witness, role: 'voter' } } as const;
   assert.match(refusal(config, update), /w joined as witness/);
 });
 
 test('changeConfig() rejects invalid changes', () => {
-  assert.match(refusal(THREE), /no steps/);
+  assert.match(refusal(THREE), /is empty/);
   assert.match(refusal(THREE, { kind: 'remove', id: 'n9' }), /not a member/);
   assert.match(refusal(THREE, { kind: 'demote', id: 'n4' }), /not a voter/);
   const joint = { ...THREE, votersOutgoing: ['n1'] };
-  assert.match(refusal(joint, { kind: 'remove', id: 'n2' }), /joint/);
+  assert.match(refusal(joint, { kind: 'remove', id: 'n2' }), /still in progress/);
 });
 
 test('changeConfig() leads to sound configurations with overlapping quorums', () => {
@@ -144,12 +144,12 @@ test('changeConfig() leads to sound configurations with overlapping quorums', ()
 function checkSound(config: Config): void {
   assert.ok(config.voters.length > 0);
   const roles = [...config.voters, ...config.learners];
-  assert.equal(new Set(roles).size, roles.length, 'nobody has two roles');
+  assert.equal(new Set(roles).size, roles.length, 'no node may have two roles');
   for (const id of config.learnersNext) assert.ok(config.votersOutgoing.includes(id));
   assert.deepEqual(
     new Set(config.members.map(({ id }) => id)),
     new Set(participants(config)),
-    'members are everyone named, each once',
+    'each voter and learner must be listed once in members',
   );
   assert.equal(config.members.length, participants(config).size);
 }

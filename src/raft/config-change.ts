@@ -13,14 +13,14 @@ export type ChangeOutcome =
  * (thesis 4.3), which the leader leaves automatically. `config` must not be joint.
  */
 export function changeConfig(config: Config, change: ConfigChange): ChangeOutcome {
-  if (isJoint(config)) return refuse('a joint configuration is still in effect');
-  if (change.steps.length === 0) return refuse('no steps');
+  if (isJoint(config)) return refuse('the previous membership change is still in progress');
+  if (change.steps.length === 0) return refuse('the membership change is empty');
   const draft = new Draft(config);
   const seen = new Set<NodeId>();
   for (const step of change.steps) {
     const id = stepId(step);
     // Two steps for one id would either conflict or reuse the id (remove, then add).
-    if (seen.has(id)) return refuse(`${id} is named twice`);
+    if (seen.has(id)) return refuse(`node ${id} appears twice in the membership change`);
     seen.add(id);
     const text = draft.take(step);
     if (text !== null) return refuse(text);
@@ -92,10 +92,10 @@ class Draft {
     const members = [...this.#members.values()];
     const witnesses = members.filter(({ role }) => role === 'witness').map(({ id }) => id);
     if (witnesses.length > 1) {
-      return `a cluster has one witness at most, and ${witnesses[0]} is one: remove it first`;
+      return `a cluster can have one witness at most: remove the witness ${witnesses[0]} first`;
     }
     const isLeft = [...this.voters].some((id) => !witnesses.includes(id));
-    return isLeft ? null : 'no voter with data would be left';
+    return isLeft ? null : 'no voter that stores data would be left';
   }
 
   /** Applies one step. Returns an error message, or null on success. */
@@ -119,7 +119,7 @@ class Draft {
     if (present !== undefined) {
       return present.incarnation === member.incarnation
         ? `${member.id} is a member already`
-        : `${member.id} is a member with another data directory: remove it first`;
+        : `${member.id} is a member with another data directory: remove that member first`;
     }
     this.#learners.add(member.id);
     this.#members.set(member.id, member);
@@ -145,11 +145,11 @@ class Draft {
     const present = this.#members.get(member.id);
     if (present === undefined) return `${member.id} is not a member`;
     if (present.incarnation !== member.incarnation) {
-      return `${member.id} is a member with another data directory: remove it first`;
+      return `${member.id} is a member with another data directory: remove that member first`;
     }
     const isKept = (present.role === 'witness') === (member.role === 'witness');
     if (!isKept && member.role !== 'leaving') {
-      return `${member.id} joined as ${present.role}: remove it first`;
+      return `${member.id} joined as ${present.role}: remove it first to give it this role`;
     }
     this.#members.set(member.id, member);
     return null;

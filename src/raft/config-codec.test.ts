@@ -64,7 +64,11 @@ test('role and zone are encoded only if they differ from the defaults', () => {
   const leaving = decodeConfig(fromHex(toHex(bytes).replace(/0200$/, '0400')));
   assert.equal(leaving?.members[1]?.role, 'leaving');
   const later = toHex(bytes).replace(/0200$/, '6300');
-  assert.equal(decodeConfig(fromHex(later))?.members[1]?.role, 'replica', 'it never votes');
+  assert.equal(
+    decodeConfig(fromHex(later))?.members[1]?.role,
+    'replica',
+    'an unknown role must not vote',
+  );
 });
 
 test('encodeConfig() writes the golden bytes', () => {

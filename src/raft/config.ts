@@ -4,7 +4,7 @@ import type { MemberRole } from '../base/role.ts';
 /** A member of a group. Consensus depends only on its id and on whether it is a witness. */
 export interface Member {
   readonly id: NodeId;
-  /** Identifies the member's data directory. The same id with another incarnation is rejected. */
+  /** Identifies the member's data directory. The same id with a new directory is rejected. */
   readonly incarnation: Incarnation;
   readonly peerAddress: Address;
   readonly clientAddress: Address;

@@ -45,7 +45,7 @@ export interface Leadership {
   readonly leader: NodeId | null;
 }
 
-/** A read whose index is known: answer it once that index is applied. */
+/** A confirmed read. The driver may serve it once the log is applied up to `index`. */
 export interface ConfirmedRead {
   readonly context: number;
   readonly index: Index;
@@ -53,7 +53,10 @@ export interface ConfirmedRead {
   readonly version?: 'clean' | 'dirty';
 }
 
-/** Asks the driver to send a snapshot, at `minimum` or later, to a follower behind the log. */
+/**
+ * Asks the driver to send a snapshot, at `minimum` or later, to a follower that needs compacted
+ * entries.
+ */
 export interface SnapshotRequest {
   readonly to: NodeId;
   readonly minimum: Position;
@@ -68,7 +71,7 @@ export interface Effects<Sent = Message> {
   /** The range (after, through] of committed, durable entries to apply; null if there are none. */
   readonly apply: { readonly after: Index; readonly through: Index } | null;
   readonly reads: readonly ConfirmedRead[];
-  /** Contexts of reads that failed because the leader is unknown or changed. Retry them. */
+  /** Ids of reads that failed because the leader is unknown or changed. Retry them. */
   readonly failedReads: readonly number[];
   /** Not null when term, role or leader changed. */
   readonly leadership: Leadership | null;

@@ -10,7 +10,9 @@ import type { State } from './state.ts';
  */
 const FAILOVER_RETRY_DELAYS = 4;
 
-/** An unfit node waits this many election timeouts, so that other nodes campaign first. */
+/**
+ * A node that is unfit to lead waits this many election timeouts, so that others campaign first.
+ */
 const UNFIT_TIMEOUTS = 4;
 
 /** Restarts the election timer with a new random timeout. */

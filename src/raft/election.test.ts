@@ -98,7 +98,7 @@ test('E4: votes are requested only once the term is durable, so late grants are 
   cluster.deliver({ kind: 'pre-vote-reply' });
   assert.equal(candidate.raft.currentTerm, 2, 'the second campaign has a term of its own');
   cluster.take({ kind: 'vote' });
-  // The late grant of term 1 does not elect it in term 2.
+  // A delayed vote from term 1 must not elect the candidate in term 2.
   cluster.step({ kind: 'vote-reply', from: 'n2', to: 'n1', term: 1, granted: true });
   cluster.step({ kind: 'vote-reply', from: 'n3', to: 'n1', term: 1, granted: true });
   assert.equal(cluster.role('n1'), 'candidate');
@@ -198,7 +198,7 @@ test('E8: followers accept a pre-vote from the node that they consider the leade
     cluster.step({ kind: 'pre-vote', from, to: 'n2', term: 2, last });
     return cluster.take({ from: 'n2' });
   };
-  assert.deepEqual(ask('n3'), [], 'another node is not answered while the leader is heard');
+  assert.deepEqual(ask('n3'), [], 'n3 must be ignored while the leader is alive');
   assert.deepEqual(ask('n1'), [
     { kind: 'pre-vote-reply', from: 'n2', to: 'n1', term: 2, granted: true },
   ]);
@@ -234,7 +234,7 @@ test('E10: a group stays available while a majority is connected (Cloudflare, 20
   const { currentTerm } = leader.raft;
   cluster.propose(leader.id, 'a');
   cluster.run(30_000);
-  assert.equal(leader.raft.currentTerm, currentTerm, 'nobody deposes it any more');
+  assert.equal(leader.raft.currentTerm, currentTerm, 'the leader must keep its term');
   assert.equal(cluster.role(leader.id), 'leader');
 });
 
@@ -268,13 +268,13 @@ test('E12: each role handles vote requests from the leader and from other nodes'
     return reply?.kind === 'vote-reply' ? reply.granted : undefined;
   };
   assert.equal(ask('n1', 'n2'), true, 'a follower repeats the vote it gave');
-  assert.equal(ask('n3', 'n2'), false, 'and gives no second one');
+  assert.equal(ask('n3', 'n2'), false, 'a follower must not vote for a second candidate');
   assert.equal(ask('n2', 'n1'), false, 'a leader has voted for itself');
   assert.equal(cluster.role('n1'), 'leader');
   cluster.partition(['n3'], ['n1', 'n2']);
   cluster.timeout('n3');
   cluster.heal();
-  assert.equal(ask('n1', 'n3'), true, 'a pre-candidate is still of that term');
+  assert.equal(ask('n1', 'n3'), true, 'a pre-candidate repeats its vote in the current term');
 });
 
 test('E13: a single voter elects itself after each restart, in a new term', () => {
@@ -291,7 +291,7 @@ test('E13: a single voter elects itself after each restart, in a new term', () =
     }
     cluster.crash('n1');
     cluster.restart('n1');
-    assert.notEqual(cluster.role('n1'), 'leader', 'not without an election');
+    assert.notEqual(cluster.role('n1'), 'leader', 'n1 must hold an election first');
   }
   assert.equal(positions.size, 200);
 });
@@ -368,7 +368,7 @@ test('E15: after a stall a follower reads queued messages before it times out', 
   cluster.now += 3000;
   cluster.tick('n2');
   assert.equal(cluster.role('n2'), 'follower');
-  assert.ok(cluster.get('n2').raft.deadline() <= cluster.now, 'it asks to be ticked again at once');
+  assert.ok(cluster.get('n2').raft.deadline() <= cluster.now, 'n2 must request an immediate tick');
   cluster.tick('n1');
   cluster.deliver({ to: 'n2' });
   cluster.tick('n2');

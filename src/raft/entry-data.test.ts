@@ -32,7 +32,7 @@ test('EntryData releases buffers whose data was compacted', () => {
   const data = new EntryData();
   for (let count = 0; count < 100; count++) data.append(new Uint8Array(1_000).fill(count));
   data.compact(50_000);
-  assert.throws(() => data.view(0, 1_000), /no data at 0/);
+  assert.throws(() => data.view(0, 1_000), /no data at byte 0/);
   assert.deepEqual(data.view(50_000, 51_000), new Uint8Array(1_000).fill(50));
   data.truncate(50_000);
   data.append(Uint8Array.of(9));

@@ -38,13 +38,16 @@ export class EntryData {
   view(start: number, end: number): Uint8Array {
     if (start === end) return NO_BYTES;
     const part = this.#parts.findLast((other) => other.start <= start);
-    const { buffer, start: first } = must(part, () => `There is no data at ${start}`);
+    const { buffer, start: first } = must(part, () => `The log has no data at byte ${start}`);
     return buffer.subarray(start - first, end - first);
   }
 
   /** Discards the data at and after position `end`. */
   truncate(end: number): void {
-    assert(end <= this.#end, () => `The data ends at ${this.#end}, before ${end}`);
+    assert(
+      end <= this.#end,
+      () => `Cannot truncate log data at byte ${end}: it ends at ${this.#end}`,
+    );
     while ((this.#parts.at(-1)?.start ?? -1) >= end) this.#parts.pop();
     this.#end = end;
     this.#limit = end;

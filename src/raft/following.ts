@@ -13,7 +13,7 @@ import type { State } from './state.ts';
 export function acceptLeader(state: State, message: Append | Heartbeat): boolean {
   const { from, term } = message;
   if (state.leader !== null && state.leader !== from) {
-    const reason = `${from} and ${state.leader} both lead term ${term}`;
+    const reason = `${from} and ${state.leader} both claim to be the leader of term ${term}`;
     state.outbox.protocolError(from, reason);
     return false;
   }
@@ -71,9 +71,9 @@ export function onHeartbeat(state: State, message: Heartbeat): void {
 }
 
 /**
- * Sends the current term to a stale leader, as a rejection of index 0, which is never rejected
- * otherwise. The read sequence and timestamp are not echoed, because the leader could misinterpret
- * them in a later term.
+ * Tells a stale leader the current term, by sending an append rejection with the special index 0.
+ * The read sequence and timestamp are not echoed, because the leader could misinterpret them in a
+ * later term.
  */
 export function tellTerm(state: State, message: Append | Heartbeat): void {
   state.outbox.sendAfter(state.writes.hardStateTicket, {

@@ -26,7 +26,7 @@ test('D6: a transfer ends the lease, and so does a TimeoutNow that may still arr
   cluster.run(1500);
   assert.ok(cluster.propose('n1', 'a').ok, 'the transfer was given up');
   cluster.run(200);
-  assert.deepEqual(leasesOf(cluster), [], 'the lease was not taken up again');
+  assert.deepEqual(leasesOf(cluster), [], 'the lease must stay disabled');
   // The delayed TimeoutNow elects n2, although all nodes heard from n1 recently.
   cluster.partition(['n1'], ['n2', 'n3']);
   cluster.step({ ...late });
@@ -64,7 +64,7 @@ test('D8: a restarted voter does not vote while a lease may still be valid', () 
   cluster.step({ kind: 'vote', from: 'n3', to: 'n2', term: 2, last, transfer: false });
   assert.deepEqual(cluster.wire, []);
   assert.equal(cluster.get('n2').raft.currentTerm, 1);
-  // After an election timeout it may vote again.
+  // After an election timeout, the node may vote again.
   cluster.now += ET;
   cluster.step({ kind: 'pre-vote', from: 'n3', to: 'n2', term: 2, last });
   assert.equal(cluster.wire.length, 1);

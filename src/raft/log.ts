@@ -70,7 +70,8 @@ export class Log {
   entries(after: Index, through: Index): readonly Entry[] {
     assert(
       after >= this.#start.index && through <= this.last && after <= through,
-      () => `Entries (${after}, ${through}] are not within (${this.#start.index}, ${this.last}]`,
+      () =>
+        `Entries (${after}, ${through}] are outside the log (${this.#start.index}, ${this.last}]`,
     );
     const memo = this.#memo;
     if (memo !== null && memo.after === after && memo.through === through) return memo.entries;
@@ -80,7 +81,7 @@ export class Log {
       const at = index - this.first;
       const end = this.#dataEnd(index);
       const term = must(this.#terms[at], () => `No entry at ${index}`);
-      const kind = must(KINDS[this.#kinds[at] ?? -1], () => `No kind of entry ${index}`);
+      const kind = must(KINDS[this.#kinds[at] ?? -1], () => `Entry ${index} has no valid kind`);
       entries.push({ index, term, kind, data: this.#data.view(start, end) });
       start = end;
     }
@@ -150,9 +151,9 @@ export class Log {
   }
 
   /**
-   * The largest index from `floor` to `position.index` whose term is at most `position.term`, or
-   * `floor - 1` when even the entry at `floor` is newer. Beyond it nothing can match an entry of
-   * that term, so a whole term is skipped per probe (etcd's findConflictByTerm).
+   * Returns the largest index from `floor` to `position.index` whose term is at most
+   * `position.term`, or `floor - 1` if there is none. Later entries cannot match the other node's
+   * log, so each probe can skip a whole term (etcd's findConflictByTerm).
    */
   lastNotNewer(position: Position, floor: Index): Index {
     const low = Math.max(floor, this.#start.index) - 1;

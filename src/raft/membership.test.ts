@@ -22,7 +22,8 @@ function change(cluster: Cluster, id: string, ...steps: readonly ConfigStep[]): 
 const reasonOf = (answer: Answer): string => (answer.ok ? 'accepted' : answer.reason);
 
 test('M1: two leaders of four servers cannot each change the configuration', () => {
-  // The schedule of Ongaro's post of 2015. n1 leads term 1 and appends "without n4" to itself only.
+  // Reproduces the bug in Ongaro's 2015 raft-dev post. As leader of term 1, n1 appends the removal
+  // of n4 to its own log only.
   const cluster = Cluster.of(4);
   cluster.elect('n1');
   cluster.partition(['n1'], ['n2', 'n3', 'n4']);
@@ -41,7 +42,7 @@ test('M1: two leaders of four servers cannot each change the configuration', () 
   cluster.run(3000);
   cluster.heal();
   cluster.run(5000);
-  assert.equal(cluster.get('n1').raft.commit, 1, 'the sibling is not committed');
+  assert.equal(cluster.get('n1').raft.commit, 1, 'the competing configuration must not commit');
   assert.deepEqual(
     cluster.leaders().map(({ id }) => id),
     ['n2'],
@@ -148,7 +149,7 @@ test('M6: a leader that removed itself does not count itself', () => {
   const { raft } = cluster.get('n1');
   assert.deepEqual([raft.commit, raft.status().durable], [1, 2]);
   cluster.stabilize();
-  assert.equal(raft.commit, 2, 'n2 has it');
+  assert.equal(raft.commit, 2, 'entry 2 commits once n2 has stored it');
   assert.deepEqual(
     cluster.leaders().map(({ id }) => id),
     ['n2'],
@@ -228,8 +229,11 @@ test('M13: a voter that the others need for a majority cannot be removed', () =>
   cluster.run(10_000);
   cluster.propose('n1', 'a');
   cluster.run(100);
-  assert.equal(cluster.get('n3').applied, 2, 'both still decide together');
-  assert.ok(change(cluster, 'n1', { kind: 'remove', id: 'n2' }).ok, 'who is down can go');
+  assert.equal(cluster.get('n3').applied, 2, 'the two running nodes still commit');
+  assert.ok(
+    change(cluster, 'n1', { kind: 'remove', id: 'n2' }).ok,
+    'a node that is down can be removed',
+  );
 });
 
 test('a removed follower learns of its removal and then receives no more messages', () => {

@@ -17,7 +17,7 @@ export function syncPeers(state: State, leader: Leader): void {
   for (const id of ids) {
     if (id === state.id || leader.peers.has(id)) continue;
     const progress = new Progress(id, state.log.last + 1);
-    // Otherwise the next quorum check could count the new member as down before it can respond.
+    // Start as active, so that the next quorum check does not count the new member as down.
     progress.recentlyActive = true;
     leader.peers.set(id, progress);
   }

@@ -107,7 +107,7 @@ export interface TimeoutNow extends Envelope {
 /** A follower's request for a read index, which covers all entries committed so far. */
 export interface ReadRequest extends Envelope {
   readonly kind: 'read-request';
-  /** Never reused by this follower (etcd #20418). */
+  /** Identifies the request. A follower never reuses an id (etcd #20418). */
   readonly requestId: number;
 }
 

@@ -57,11 +57,11 @@ function checkSettled(world: World): void {
   const states = world.members.map((member) => member.raft.status());
   const leaders = states.filter(({ role }) => role === 'leader');
   assert.equal(leaders.length, 1, `${leaders.length} leaders`);
-  assert.equal(world.oracle.unanswered, 0, 'reads hang');
+  assert.equal(world.oracle.unanswered, 0, 'some reads were never answered');
   for (const leader of leaders) {
     for (const { id } of leader.config.members) {
       const state = states.find((status) => status.id === id);
-      assert.equal(state?.applied, leader.last, `${id} is not where ${leader.id} is`);
+      assert.equal(state?.applied, leader.last, `${id} has not caught up with ${leader.id}`);
     }
   }
 }

@@ -70,8 +70,8 @@ export function completeOptions(options: RaftOptions): Settings {
   assert(
     settings.heartbeatIntervalMs > 0 && settings.electionTimeoutMs > settings.heartbeatIntervalMs,
     () =>
-      `Heartbeats every ${settings.heartbeatIntervalMs} ms do not fit an election timeout of ` +
-      `${settings.electionTimeoutMs} ms`,
+      `A heartbeat interval of ${settings.heartbeatIntervalMs} ms is invalid for an ` +
+      `election timeout of ${settings.electionTimeoutMs} ms`,
   );
   assert(settings.windowMessages >= 1, () => `Invalid windowMessages: ${settings.windowMessages}`);
   assert(

@@ -430,7 +430,7 @@ test('thesis 9.6: a server that recently heard from a leader grants no pre-vote'
   cluster.step({ kind: 'pre-vote', from: 'n3', to: 'n1', term: 2, last });
   const [reply] = cluster.take({ kind: 'pre-vote-reply' });
   assert.equal(reply?.kind === 'pre-vote-reply' && reply.granted, true);
-  assert.equal(cluster.get('n1').raft.currentTerm, 1, 'it changes nothing');
+  assert.equal(cluster.get('n1').raft.currentTerm, 1, 'the term must not change');
 });
 
 test('thesis 10.2.1: the leader writes to disk in parallel with replication', () => {

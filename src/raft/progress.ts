@@ -166,7 +166,10 @@ export class Progress {
       this.#probeSent = true;
       return;
     }
-    assert(this.#state === 'replicate', () => `Append to ${this.id} in state ${this.#state}`);
+    assert(
+      this.#state === 'replicate',
+      () => `Cannot send entries to ${this.id} in replication state ${this.#state}`,
+    );
     if (last < this.#next) return;
     this.inflight.add(last, bytes);
     this.#next = last + 1;

@@ -101,7 +101,7 @@ function leaderOrRefusal(state: State): Leader | RefusalReason {
   return state.isVoter ? role : 'removed';
 }
 
-/** Whether the group has members, and this node is none of them. */
+/** Whether the group has members and this node is not one of them. */
 function isRemoved({ config, id }: State): boolean {
   return config.voters.length > 0 && !participants(config).has(id);
 }

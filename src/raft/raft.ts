@@ -83,7 +83,7 @@ export class Raft {
     registerRead(this.#state, context);
   }
 
-  /** Hands the leadership over; null picks the best follower. */
+  /** Transfers leadership to node `to` or, if it is null, to the most up-to-date follower. */
   transferLeadership(to: NodeId | null): TransferOutcome {
     return transferLeadership(this.#state, to);
   }
@@ -218,7 +218,7 @@ export class Raft {
     return this.#state.log.first;
   }
 
-  /** Bytes that the entries after `after` take in memory. */
+  /** Returns the memory, in bytes, used by the entries with an index greater than `after`. */
   logBytes(after: Index): number {
     return this.#state.log.bytes(after, this.#state.log.last);
   }

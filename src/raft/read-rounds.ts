@@ -54,12 +54,12 @@ export class ReadRounds {
     this.#remotes = [];
   }
 
-  /** All local contexts, waiting or in a round. */
+  /** Returns the ids of all unconfirmed local reads. */
   allContexts(): number[] {
     return [...this.rounds.flatMap((round) => round.contexts), ...this.#contexts];
   }
 
-  /** All remote reads, waiting or in a round. */
+  /** Returns all unconfirmed read requests from followers. */
   allRemotes(): RemoteRead[] {
     return [...this.rounds.flatMap((round) => round.remotes), ...this.#remotes];
   }

@@ -24,7 +24,7 @@ test('D1: a deposed leader that has not noticed confirms no read', () => {
 test('D2: a new leader confirms no read before an entry of its term is committed', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
-  // "a" is committed by n1 and n2; n2 does not know.
+  // Command "a" is stored on n1 and n2 and committed, but n2 has not learned of the commit.
   cluster.cut('n1', 'n3');
   cluster.propose('n1', 'a');
   cluster.deliver({ to: 'n2' });
@@ -98,7 +98,7 @@ test('D4: an answer to an older message does not confirm a newer read', () => {
   cluster.now += 100;
   cluster.tick('n1');
   cluster.deliver({ kind: 'heartbeat' });
-  // The answers are under way when the read begins.
+  // The heartbeat replies are already in flight when the read begins.
   const answers = cluster.take({ kind: 'heartbeat-reply' });
   assert.equal(answers.length, 2);
   cluster.readIndex('n1', 1);
@@ -158,7 +158,7 @@ test('D5: in a joint configuration both halves confirm', () => {
   });
   cluster.readIndex('n1', 1);
   cluster.run(300);
-  assert.equal(cluster.read(1), undefined, 'n1, n2 and n3 are one half');
+  assert.equal(cluster.read(1), undefined, 'n1, n2 and n3 are a quorum of the old voters only');
   cluster.heal();
   cluster.run(300);
   assert.notEqual(cluster.read(1), undefined);

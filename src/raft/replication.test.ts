@@ -237,7 +237,7 @@ test('R8: the window is free again after a thousand disconnections', () => {
   const [peer] = raft.status().progress;
   assert.deepEqual([peer?.inflightMessages, peer?.inflightBytes], [0, 0]);
   assert.equal(raft.commit, 2001);
-  // And the full window may be used again.
+  // The leader may use the full flow-control window again.
   cluster.propose('n1', 'x');
   cluster.propose('n1', 'y');
   assert.equal(cluster.take({ kind: 'append' }).length, 2);
@@ -299,13 +299,18 @@ test('R12: an entry that is rewritten during its write waits for the second writ
     { index: 1, term: 2, kind: 'normal', data: bytesOf('x') },
     { index: 2, term: 3, kind: 'noop', data: bytesOf('') },
   ];
-  // Write 1: entry (1, 1). Write 2: term 2, entry (2, 1). Write 3: term 3, (3, 2) behind it.
+  // Three writes, with entries as (term, index): (1, 1); then (2, 1), which replaces it; then (3,
+  // 2).
   cluster.step(append(1, [0, 0], first));
   cluster.step({ ...append(2, [0, 0], other), from: 'n3' });
   cluster.step({ ...append(3, [0, 0], again), from: 'n1' });
   assert.equal(member.writes.length, 3);
   member.finishWrites(1);
-  assert.equal(cluster.take({ from: 'n2' }).length, 1, 'the write of term 1 answers term 1 only');
+  assert.equal(
+    cluster.take({ from: 'n2' }).length,
+    1,
+    'the write of term 1 must release only the reply of term 1',
+  );
   assert.equal(member.raft.status().durable, 0);
   member.finishWrites(1);
   assert.equal(member.raft.status().durable, 1);
@@ -338,7 +343,7 @@ test('R13: a heartbeat with a commit index beyond the log means recovering, not 
   assert.equal(raft.commit, 0);
   const reply = answer(cluster);
   assert.equal(reply?.kind === 'heartbeat-reply' && reply.recovering, true);
-  // It grants no votes while it is recovering.
+  // The node grants no votes while it is recovering.
   const last = { index: 9, term: 1 };
   cluster.step({ kind: 'vote', from: 'n3', to: 'n2', term: 2, last, transfer: true });
   const refusal = answer(cluster);
@@ -361,7 +366,7 @@ test('R13: an acknowledgement beyond the end of the log is a protocol error', ()
     readSequence: 0,
     sentAtMs: 0,
   });
-  assert.match(cluster.trace.join('\n'), /protocol error of n2: .*acknowledges 50/);
+  assert.match(cluster.trace.join('\n'), /protocol error of n2: .*acknowledged entry 50/);
   assert.equal(cluster.get('n1').raft.status().progress[0]?.match, 1);
 });
 
@@ -428,7 +433,7 @@ test('R16: a lost read request fails after an election timeout', () => {
 test('R17: while two appends are in flight, new entries are batched into one', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
-  // With a long pipeline each would be a message of its own (hashicorp/raft #541).
+  // With a long pipeline, each proposal would be sent separately (hashicorp/raft #541).
   for (let turn = 0; turn < 20; turn++) cluster.propose('n1', `${turn}`);
   const sent = cluster.take({ to: 'n2', kind: 'append' });
   assert.deepEqual(sent.map(sizeOf), [1, 1]);
@@ -451,7 +456,7 @@ test('R19: an entry is applied only once it is locally durable', () => {
   leader.autoIo = false;
   cluster.propose('n1', 'a');
   cluster.stabilize();
-  assert.equal(leader.raft.commit, 2, 'the followers committed it');
+  assert.equal(leader.raft.commit, 2, 'the followers alone form a quorum');
   assert.equal(leader.applied, 1);
   leader.finishWrites();
   leader.drain();
@@ -491,7 +496,7 @@ test('the commit index is sent after commitNoticeDelayMs, or with the next appen
   assert.deepEqual([cluster.get('n1').raft.commit, raft.commit], [2, 1]);
   cluster.propose('n1', 'b');
   cluster.stabilize();
-  assert.equal(raft.commit, 2, 'it rode on the append');
+  assert.equal(raft.commit, 2, 'the append must carry the commit index');
   cluster.run(4);
   assert.equal(raft.commit, 2);
   cluster.run(2);
@@ -525,7 +530,7 @@ test('entries beyond appendBytesMax travel in several appends within the window'
   cluster.wire = appends;
   cluster.stabilize();
   assert.equal(leader.raft.commit, 101);
-  // An entry larger than the limit travels alone.
+  // An entry larger than the limit is sent in a message of its own.
   cluster.propose('n1', 'y'.repeat(5000));
   cluster.stabilize();
   assert.equal(leader.raft.commit, 102);

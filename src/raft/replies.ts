@@ -13,7 +13,7 @@ export function onAppendReply(state: State, leader: Leader, message: AppendReply
   // A rejection of index 0 only reports the peer's term, which we have reached since.
   if (hint !== null && index === 0) return;
   if (hint === null && index > state.log.last) {
-    const reason = `${message.from} acknowledges ${index}, the log ends at ${state.log.last}`;
+    const reason = `${message.from} acknowledged entry ${index}; the log ends at ${state.log.last}`;
     state.outbox.protocolError(message.from, reason);
     return;
   }

@@ -70,7 +70,7 @@ export function becomeLeader(state: State): void {
 export function castVote(state: State, candidate: NodeId): void {
   assert(
     state.vote === null || state.vote === candidate,
-    () => `Term ${state.term}: cannot vote for ${candidate} after ${state.vote}`,
+    () => `Term ${state.term}: cannot vote for ${candidate} after voting for ${state.vote}`,
   );
   if (state.vote === candidate) return;
   state.vote = candidate;
@@ -83,7 +83,7 @@ function enterTerm(state: State, term: Term, vote: NodeId | null): void {
   state.writes.hardStateChanged();
   state.outbox.dropDeferred();
   state.recoveredTicket = null;
-  // A read this node asked for in the old term will not be answered by its leader any more.
+  // Fail the pending reads, because the previous term's leader will not answer them.
   state.outbox.failReads(state.followerReads.takeAll());
 }
 

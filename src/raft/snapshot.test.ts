@@ -52,7 +52,7 @@ test('S9: an older snapshot, or one of the same index, changes nothing', () => {
     }
   };
   offer();
-  // The same holds after the log was compacted past the snapshot.
+  // The snapshot is also ignored after the log was compacted past it.
   raft.compact(3);
   offer();
   const leader = cluster.get('n1').raft;
@@ -64,7 +64,10 @@ test('S5: only applied entries can be compacted', () => {
   const leader = cluster.elect('n1');
   cluster.propose('n1', 'a', 'b', 'c');
   cluster.run(50);
-  assert.throws(() => leader.raft.compact(5), /Cannot compact to 5: applied is 4/);
+  assert.throws(
+    () => leader.raft.compact(5),
+    /Cannot compact to entry 5: the last applied entry is 4/,
+  );
   leader.raft.compact(3);
   leader.raft.compact(2);
   leader.drain();
@@ -124,7 +127,7 @@ test('a failed snapshot transfer is retried once the peer responds', () => {
   leader.wantedSnapshots = [];
   leader.raft.snapshotStatus('n3', false);
   leader.drain();
-  assert.equal(leader.wantedSnapshots.length, 0, 'not at once');
+  assert.equal(leader.wantedSnapshots.length, 0, 'the snapshot must not be retried immediately');
   cluster.run(200);
   assert.equal(leader.wantedSnapshots.length, 1);
 });
@@ -164,7 +167,11 @@ test('recovering: a node that lost entries recovers only through a leader', () =
   lost.image.commit = 3;
   lost.machine.length = 1;
   cluster.restart('n3');
-  assert.equal(lost.raft.status().recovering, true, 'its commit hint is beyond its log');
+  assert.equal(
+    lost.raft.status().recovering,
+    true,
+    'the stored commit index is beyond the end of the log',
+  );
   assert.equal(lost.raft.commit, 1);
   cluster.run(200);
   assert.equal(lost.raft.status().recovering, false);
@@ -255,7 +262,7 @@ test('recovering: acknowledgements from a recovering node are never counted', ()
     recovering: false,
     fit: true,
   });
-  assert.equal(cluster.get('n1').raft.commit, 2, 'normal again: now it counts');
+  assert.equal(cluster.get('n1').raft.commit, 2, 'the recovered node counts towards the quorum');
 });
 
 test('recovering: the leader resets the progress of a peer that reconnects with data loss', () => {
@@ -302,7 +309,11 @@ test('recovering: recovery ends without new writes, however the commit index arr
   assert.equal(cluster.read(1), 4);
   cluster.run(10_000);
   assert.equal(lost.raft.commit, 4);
-  assert.equal(lost.raft.status().recovering, false, 'it has had everything for ten seconds');
+  assert.equal(
+    lost.raft.status().recovering,
+    false,
+    'recovery must end once the node has caught up',
+  );
   // The two remaining nodes are healthy now, so they must make progress.
   cluster.crash('n1');
   cluster.run(10_000);

@@ -47,7 +47,10 @@ export function snapshotStatus(state: State, peer: NodeId, ok: boolean): void {
 
 /** Removes log entries up to `index`, which the state machine must have applied durably. */
 export function compact(state: State, index: Index): void {
-  assert(index <= state.applied, () => `Cannot compact to ${index}: applied is ${state.applied}`);
+  assert(
+    index <= state.applied,
+    () => `Cannot compact to entry ${index}: the last applied entry is ${state.applied}`,
+  );
   // After log loss the state machine can be ahead of the log; the term at `index` is then unknown.
   if (index <= state.log.start.index || index > Math.min(state.log.last, state.trusted)) return;
   const term = must(state.log.term(index), () => `No term at ${index}`);

@@ -110,7 +110,7 @@ export interface LeaderContact {
   /** Time and sender of the last leader message. Kept across terms, because leases rely on it. */
   heardMs: number;
   heardFrom: NodeId | null;
-  /** The leader's connection has closed since, so this node may vote for other candidates. */
+  /** The leader disconnected after its last message, so this node may vote for other candidates. */
   lost: boolean;
 }
 
@@ -180,7 +180,7 @@ export class State {
     );
     assert(
       restored.applied >= mark.index,
-      () => `The machine's state ends at ${restored.applied}, the log starts at ${mark.index}`,
+      () => `The last applied entry ${restored.applied} is before the log's start at ${mark.index}`,
     );
     // Applied entries are committed. A commit index beyond the log means that entries were lost.
     const told = Math.max(restored.commit, mark.index);

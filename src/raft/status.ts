@@ -15,7 +15,7 @@ export interface RaftStatus {
   readonly leader: NodeId | null;
   readonly commit: Index;
   readonly applied: Index;
-  /** Entries up to here are on this node's disk. */
+  /** The last log index that is durable on this node. */
   readonly durable: Index;
   readonly first: Index;
   readonly last: Index;

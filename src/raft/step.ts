@@ -18,7 +18,8 @@ import { impossible } from './validate.ts';
 export function step(state: State, message: Message, now: number): void {
   state.now = Math.max(state.now, now);
   if (message.to !== state.id || message.from === state.id) {
-    const reason = `A ${message.kind} from ${message.from} to ${message.to} came to ${state.id}`;
+    const { kind, from, to } = message;
+    const reason = `Misrouted ${kind} message from ${from} to ${to} arrived at ${state.id}`;
     state.outbox.protocolError(message.from, reason);
     return;
   }

@@ -10,7 +10,7 @@ test('D10: leadership moves every 200 ms under load, and nothing is lost', () =>
   let moves = 0;
   for (let round = 0; round < 100; round++) {
     const leader = cluster.leaders().at(-1);
-    assert.ok(leader !== undefined, `round ${round}: nobody leads`);
+    assert.ok(leader !== undefined, `round ${round}: there is no leader`);
     for (let count = 0; count < 5; count++) if (cluster.propose(leader.id, 'x').ok) committed++;
     assert.ok(leader.raft.transferLeadership(null).ok);
     leader.drain();
@@ -53,7 +53,11 @@ test('a target that lacks entries, or may not campaign, ignores TimeoutNow', () 
   cluster.restart('n3');
   cluster.step({ ...message, to: 'n3', lastIndex: 0 });
   assert.equal(cluster.role('n3'), 'follower');
-  assert.equal(cluster.get('n1').raft.transferLeadership('n3').ok, false, 'nor is it chosen');
+  assert.equal(
+    cluster.get('n1').raft.transferLeadership('n3').ok,
+    false,
+    'a recovering node must not be a transfer target',
+  );
 });
 
 test('a follower is a valid transfer target even right after a quorum check', () => {

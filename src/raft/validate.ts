@@ -55,7 +55,8 @@ export function impossibleEntries({
   let { index: lastIndex, term: lastTerm } = previous;
   for (const entry of entries) {
     if (entry.index !== lastIndex + 1 || !(entry.term >= lastTerm)) {
-      return `Entry ${entry.index} of term ${entry.term} after ${lastIndex} of term ${lastTerm}`;
+      const before = `entry ${lastIndex} of term ${lastTerm}`;
+      return `Entry ${entry.index} of term ${entry.term} cannot follow ${before}`;
     }
     if (entry.kind === 'config' && decodeConfig(entry.data) === null) {
       return `Entry ${entry.index} has a malformed configuration`;
@@ -63,7 +64,9 @@ export function impossibleEntries({
     lastIndex = entry.index;
     lastTerm = entry.term;
   }
-  return lastTerm > term ? `Entries of term ${lastTerm} from a leader of term ${term}` : null;
+  return lastTerm > term
+    ? `The leader of term ${term} sent entries of the later term ${lastTerm}`
+    : null;
 }
 
 function isAppendReply(message: AppendReply): boolean {

@@ -95,5 +95,5 @@ function check(log: Log, writes: Writes, model: Model, step: number): void {
 }
 
 test('Writes.ioDone() refuses a ticket that was not issued', () => {
-  assert.throws(() => new Writes(0).ioDone(1), /Ticket 1 was not issued/);
+  assert.throws(() => new Writes(0).ioDone(1), /Write 1 completed, but/);
 });

@@ -28,7 +28,7 @@ export class Writes {
     this.#durable = durable;
   }
 
-  /** Everything up to this ticket is durable. */
+  /** The ticket (sequence number) of the last durable write. */
   get done(): number {
     return this.#done;
   }
@@ -49,12 +49,12 @@ export class Writes {
     return this.#issued + 1;
   }
 
-  /** Ticket of the last change of term or vote. */
+  /** The ticket (sequence number) of the write with the latest term and vote. */
   get hardStateTicket(): number {
     return this.#hardStateTicket;
   }
 
-  /** Entries up to here are durable. */
+  /** The last log index that is durable. */
   get durable(): Index {
     return this.#durable;
   }
@@ -125,7 +125,7 @@ export class Writes {
   ioDone(ticket: number): void {
     assert(
       ticket <= this.#issued,
-      () => `Ticket ${ticket} was not issued; the last is ${this.#issued}`,
+      () => `Write ${ticket} completed, but the last write issued is ${this.#issued}`,
     );
     this.#done = Math.max(this.#done, ticket);
     for (;;) {

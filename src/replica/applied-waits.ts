@@ -29,7 +29,7 @@ export class AppliedWaits {
     }
   }
 
-  /** Ends every wait. */
+  /** Runs all remaining callbacks without waiting for their indexes. */
   close(): void {
     this.reached(Number.POSITIVE_INFINITY);
   }

@@ -48,7 +48,7 @@ export class Applier {
     return this.#applied;
   }
 
-  /** Entries up to `through` are committed and durable here. */
+  /** Reports that entries up to index `through` are committed and durable, and can be applied. */
   advance(through: Index): void {
     this.#target = Math.max(this.#target, through);
     if (!this.#deferred) this.#next();

@@ -9,7 +9,7 @@ export interface CarryPort {
   send(message: CoreMessage): void;
   /** Queues a write; `done` is called once it is durable, in order, possibly within `flush`. */
   append(group: GroupId, write: Write, done: () => void): void;
-  /** Everything up to `ticket` is durable. */
+  /** Reports that all writes up to number `ticket` are durable. */
   durable(ticket: number): void;
 }
 

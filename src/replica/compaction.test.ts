@@ -14,7 +14,7 @@ import { Measures } from './measures.ts';
 /** The size of each test entry in the log. */
 const ENTRY_BYTES = 100;
 
-/** A machine that is asked to make its state durable, and does when the test says so. */
+/** A state machine whose `persist` calls complete only when the test completes them. */
 class SlowMachine extends IdleMachine {
   readonly asked: ((durable: Index) => void)[] = [];
 
@@ -80,11 +80,11 @@ class Fixture {
       compacted = outcome;
     });
     this.persisted(durable);
-    return compacted ?? assert.fail('not answered');
+    return compacted ?? assert.fail('the compaction did not finish');
   }
 
   persisted(durable = this.applied): void {
-    (this.machine.asked.pop() ?? assert.fail('not asked'))(durable);
+    (this.machine.asked.pop() ?? assert.fail('persist() was not called'))(durable);
   }
 
   tick(): void {
@@ -112,7 +112,7 @@ test('S5: compact() never removes entries beyond the durable state', () => {
   const fixture = new Fixture();
   assert.equal(fixture.compact(0, 13), true);
   assert.equal(fixture.raft.first, 14);
-  assert.equal(fixture.compact(0, 13), false, 'nothing is left to forget');
+  assert.equal(fixture.compact(0, 13), false, 'no entries are left to compact');
 });
 
 test('compact() never removes entries pinned for followers', () => {
@@ -157,14 +157,14 @@ test('wrote() does not checkpoint continuously while the log is pinned', () => {
     checkpoints++;
     fixture.persisted();
   }
-  // At 30 entries, and after each 15 more.
+  // Checkpoints run at 30 entries and then every 15 entries.
   assert.deepEqual([checkpoints, raft.first], [12, 1]);
   compaction.unpin('b');
   fixture.grow(15);
   fixture.persisted();
   assert.equal(raft.first, raft.last + 1);
   fixture.grow(29);
-  assert.equal(machine.asked.length, 0, 'the limit is the old one again');
+  assert.equal(machine.asked.length, 0, 'the compaction threshold must be reset');
 });
 
 test('tick() makes a state that changed durable within a minute', () => {
@@ -179,7 +179,7 @@ test('tick() makes a state that changed durable within a minute', () => {
   fixture.grow(1);
   assert.equal(advance(58), 0);
   assert.equal(advance(2), 1);
-  assert.equal(advance(70), 1, 'one at a time');
+  assert.equal(advance(70), 1, 'only one checkpoint may run at a time');
   fixture.persisted();
   fixture.grow(1);
   assert.equal(advance(59), 0);

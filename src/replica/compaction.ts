@@ -58,7 +58,9 @@ export class Compaction {
     return core.logBytes(core.first - 1);
   }
 
-  /** Keeps entries after `index` while `key` (a transfer to a follower) needs them. */
+  /**
+   * Protects entries after `index` from compaction. `key` identifies the transfer that needs them.
+   */
   pin(key: string, index: Index): void {
     this.#pins.set(key, index);
   }
@@ -125,7 +127,7 @@ export class Compaction {
    */
   #point(durable: Index, trailingBytes: number): Index {
     const { core, applied } = this.#options;
-    // After a start with a shortened log the machine may be ahead of what the core knows.
+    // After a restart with lost log entries, the state machine may be ahead of the consensus core.
     const highest = Math.min(durable, applied(), core.status().applied, ...this.#pins.values());
     const low = core.first - 1;
     return lastWhere(low, Math.max(low, Math.min(highest, core.last)), (index) => {

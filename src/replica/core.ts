@@ -3,7 +3,7 @@ import type { ChainMessage } from '../chain/message.ts';
 import type { Message } from '../raft/message.ts';
 import type { Raft } from '../raft/raft.ts';
 
-/** The protocol that orders the entries of a group. A replica uses what both have in common. */
+/** The consensus implementation that orders a group's log entries: Raft or chain replication. */
 export type Core = Raft | Chain;
 
 /** A message between the cores of a group. */

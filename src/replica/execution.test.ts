@@ -137,7 +137,7 @@ test('a long command holds up the others, and takes effect with its last entry',
   group.loses = unconfirmed;
   machine.finishLong();
   group.clock.advance(100);
-  assert.equal(entriesAfter(leader, last), 2, 'the log has room for one entry of it');
+  assert.equal(entriesAfter(leader, last), 2, 'only one entry of the long command fits');
   // Each reply makes room for another entry.
   const seen = new Set<string>();
   group.loses = ({ kind }) => {

@@ -94,12 +94,12 @@ export class Execution {
   end(): void {
     if (!this.#ready) return;
     this.#machine.follow();
-    this.#stop('the leader changed while the write was executed');
+    this.#stop('the leader changed while the write was being executed');
   }
 
   /** Stops executing without calling the state machine, which may have failed. */
   close(): void {
-    this.#stop('the node stopped while the write was executed');
+    this.#stop('the node stopped while the write was being executed');
   }
 
   /**
@@ -209,8 +209,9 @@ export class Execution {
   }
 
   /**
-   * A long command that changes nothing has no entry of its own. A head that is cut off never steps
-   * down, so without a lease it needs an empty entry to prove that its state is the newest.
+   * Whether this node is a chain head without a lease, which may have been replaced unknowingly. A
+   * long command that changed nothing must then commit an empty entry to prove it read current
+   * data.
    */
   #mayBeReplaced(now: number): boolean {
     return this.#core.protocol === 'chain' && !this.#core.isReadable(now);
@@ -281,7 +282,7 @@ export class Execution {
 
   #add(data: Uint8Array, executed: readonly Executed[]): void {
     const accepted = this.#core.propose([data]);
-    assert(accepted.ok, () => 'The log refused an entry that it had room for');
+    assert(accepted.ok, () => 'The log rejected an entry after reporting that it would accept one');
     if (executed.length > 0) this.#proposals.accepted(executed, accepted.first, accepted.term);
     // Call this last: a failure closes the replica, which must then notify the waiting commands.
     this.#machine.added(accepted.first, data);

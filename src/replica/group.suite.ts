@@ -69,7 +69,7 @@ export class TestGroup {
     this.until(() => others.some(({ replica }) => replica.isReady));
     return must(
       others.find(({ replica }) => replica.isReady),
-      () => 'Nobody leads',
+      () => 'There is no leader',
     );
   }
 
@@ -87,7 +87,7 @@ export class TestGroup {
   /** Lets time pass until `condition` holds. */
   until(condition: () => boolean): void {
     for (let left = 500; !condition(); left--) {
-      assert(left > 0, `waited in vain for ${String(condition)}`);
+      assert(left > 0, `timed out waiting for ${String(condition)}`);
       this.clock.advance(TICK_MS);
     }
   }

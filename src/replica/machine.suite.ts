@@ -53,8 +53,8 @@ interface Copy {
 }
 
 /**
- * A small machine that works: counters by name, and entries in JSON. Each entry names the state it
- * was made on, so that one that is applied to another state fails the test.
+ * A test state machine with named counters and JSON log entries. Each entry records the digest of
+ * the state it was executed on, and the test fails if it is applied to a different state.
  */
 export class CountingMachine implements Machine {
   applied: Index = 0;
@@ -112,7 +112,7 @@ export class CountingMachine implements Machine {
   /** Completes the running long command. */
   finishLong(): void {
     const done = this.#finish;
-    assert(done !== null, 'no thread is at work');
+    assert(done !== null, 'no long command is running');
     this.#finish = null;
     const entries = this.#entries(this.#slow);
     done({
@@ -127,7 +127,7 @@ export class CountingMachine implements Machine {
   }
 
   seal(): Uint8Array {
-    assert.equal(this.isBusy, false, 'sealed beside a thread');
+    assert.equal(this.isBusy, false, 'seal() was called during a long command');
     return this.#entry(1, 1);
   }
 
@@ -137,7 +137,7 @@ export class CountingMachine implements Machine {
   }
 
   finish(done: (outcome: Finished) => void): void {
-    assert.equal(this.isBusy, false, 'two threads');
+    assert.equal(this.isBusy, false, 'a long command is already running');
     this.#finish = done;
   }
 
@@ -214,9 +214,14 @@ export class CountingMachine implements Machine {
 
   #apply(index: Index, text: string): void {
     const { base, part, parts, counts } = JSON.parse(text) as Change;
-    assert.equal(base, this.digest, `entry ${index} was executed on another state`);
+    assert.equal(
+      base,
+      this.digest,
+      `entry ${index} was executed on a state other than the current one`,
+    );
     const own = this.#added.shift();
-    if (own !== undefined) assert.deepEqual(own, { index, text }, 'a leader follows itself');
+    if (own !== undefined)
+      assert.deepEqual(own, { index, text }, 'the leader must apply the entry it appended');
     this.digest = hash('sha256', text);
     this.#open = part === 1 ? counts : { ...this.#open, ...counts };
     if (part === parts) this.counts = { ...this.counts, ...this.#open };

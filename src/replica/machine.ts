@@ -17,7 +17,7 @@ export interface Machine {
   /** Digest of all entries up to `applied`: equal on all nodes at equal indexes. */
   readonly digest: string;
 
-  /** Something was changed since the last `seal`. */
+  /** Whether any command has changed the state since the last call of `seal`. */
   readonly hasChanges: boolean;
 
   /** Returns a log entry with all changes since the last call, even if there are none. */

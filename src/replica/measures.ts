@@ -10,9 +10,9 @@ export class Measures {
   readonly writes: Histogram = new Histogram();
   /** Time from appending an entry on the leader until it is committed and applied there. */
   readonly commits: Histogram = new Histogram();
-  /** Reads of chains that needed no other node, and those that waited for the tail. */
+  /** Counts of chain reads: `clean` ones were served locally, `dirty` ones waited for the tail. */
   readonly chainReads: Record<'clean' | 'dirty', number> = { clean: 0, dirty: 0 };
-  /** Messages that asked a tail for the committed version. */
+  /** The number of requests sent to a chain's tail for its commit index. */
   versionQueries = 0;
   /** The number of checkpoints, and how many of them shortened the log. */
   checkpoints = 0;

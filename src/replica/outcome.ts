@@ -3,7 +3,10 @@ import type { Index } from '../raft/entry.ts';
 
 /** The outcome of a proposed command. */
 export type ProposalOutcome =
-  /** Committed and applied here; with `isEarly`, maybe only stored here. */
+  /**
+   * The command is committed and applied on this node. With `Pending.isEarly`, it may only be
+   * stored.
+   */
   | { readonly kind: 'applied'; readonly index: Index; readonly result: Uint8Array }
   /** The command had no effect. `leader` is the node to retry on, if known. */
   | { readonly kind: 'refused'; readonly reason: RefusalReason; readonly leader: NodeId | null }
@@ -34,8 +37,8 @@ export type RefusalReason =
 export type ReadOutcome =
   /** Everything committed before the read began is applied here. */
   | { readonly kind: 'ready'; readonly index: Index }
-  /** No leader confirmed it in time. */
+  /** No leader confirmed the read in time. */
   | { readonly kind: 'timeout' }
-  /** This node is no member of the chain: another node has to answer. */
+  /** This node is not a member of the chain, so another node must serve the read. */
   | { readonly kind: 'outside' }
   | { readonly kind: 'stopping' };

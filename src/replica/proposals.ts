@@ -20,7 +20,9 @@ export interface Pending {
   readonly run: (() => Uint8Array | null) | null;
   /** The transaction that this command may open or continue; absent for a standalone command. */
   readonly transaction?: Transaction;
-  /** On a chain: answer once the entry is on the head's disk. It may be lost after that. */
+  /**
+   * Chains only: respond as soon as the head has stored the entry, although it may still be lost.
+   */
   readonly isEarly?: boolean | undefined;
   /** Monotonic milliseconds after which the outcome is reported as unknown. */
   readonly deadline: number;
@@ -97,7 +99,7 @@ export class Proposals {
   /** Registers executed commands whose changes were appended as entry `index` of `term`. */
   accepted(executed: readonly Executed[], index: Index, term: Term): void {
     // Older waiters at this index are from an earlier term; their entry may survive elsewhere.
-    this.#unknown(index, () => true, 'leadership changed twice');
+    this.#unknown(index, () => true, 'leadership changed twice before the write was confirmed');
     this.#waiters.set(index, { term, since: this.#clock.now(), executed });
     this.#owed += executed.length;
     this.#patience = Infinity;
@@ -144,7 +146,7 @@ export class Proposals {
       this.#unknown(
         waiting,
         () => true,
-        'a snapshot covered the entry before its outcome was seen here',
+        'this node installed a snapshot before it learned whether the write was committed',
       );
     }
   }
@@ -162,7 +164,7 @@ export class Proposals {
       this.#unknown(
         index,
         late,
-        'no majority confirmed the write in time; it may still be applied',
+        'no majority confirmed the write in time; the write may still be applied',
       );
     }
     const expired = this.#inbox.filter(({ deadline }) => deadline <= now);

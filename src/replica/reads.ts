@@ -133,7 +133,7 @@ export class Reads {
     return this.#fresh.length > 0;
   }
 
-  /** Ends every wait. */
+  /** Fails all pending reads with the outcome `kind`. */
   close(kind: 'stopping' | 'outside' = 'stopping'): void {
     const all = [...this.#fresh];
     for (const { waiters } of this.#asked.values()) all.push(...waiters);

@@ -70,7 +70,7 @@ test('whenLedAnew() fires when a leader is known, and when it is ready', () => {
     });
   };
   wait();
-  replica.whenLedAnew(() => assert.fail('its wait had ended'))();
+  replica.whenLedAnew(() => assert.fail('a cancelled callback was called'))();
   group.lead('a');
   assert.equal(heard.at(-1), true);
 });
@@ -78,7 +78,7 @@ test('whenLedAnew() fires when a leader is known, and when it is ready', () => {
 test('whenLedAnew() does not fire if cancelled just after a leader became known', () => {
   const group = new TestGroup(ABC);
   const { replica } = group.lead('a');
-  const endWait = replica.whenLedAnew(() => assert.fail('its wait had ended'));
+  const endWait = replica.whenLedAnew(() => assert.fail('a cancelled callback was called'));
   const { currentTerm, commit } = replica.raft;
   const heartbeat = {
     kind: 'heartbeat',
@@ -242,7 +242,7 @@ test('close() answers each pending request once, and later requests are answered
   writes.push(node.count('x'));
   reads.push(node.read());
   askMore();
-  assert.deepEqual(writes[3], [], 'never before propose() returns');
+  assert.deepEqual(writes[3], [], 'the callback must not run before propose() returns');
   group.clock.advance(2000);
   assert.deepEqual(writes[3], ['refused stopping']);
   assert.deepEqual(reads, [['stopping'], ['stopping']]);

@@ -91,7 +91,10 @@ export class Replica {
 
   /** The core as a `Raft`. Must not be used for a chain. */
   get raft(): Raft {
-    assert(this.core.protocol === 'raft', () => `Group ${this.group} is a chain`);
+    assert(
+      this.core.protocol === 'raft',
+      () => `Group ${this.group} uses chain replication, not Raft`,
+    );
     return this.core;
   }
 
@@ -155,7 +158,7 @@ export class Replica {
     return this.#proposals.outstanding;
   }
 
-  /** Requests that wait for a leader, for its answer, or for an entry. */
+  /** Number of requests waiting for a leader, a read index, or an entry to be applied. */
   get waiting(): number {
     return this.#leaderChanges.waiting + this.#appliedWaits.size + this.#reads.outstanding;
   }
@@ -231,7 +234,7 @@ export class Replica {
     this.#wake();
   }
 
-  /** Hands leadership to `to`, or to the best follower; the outcome says whether that began. */
+  /** Starts a leadership transfer to node `to`, or to the best follower if `to` is null. */
   transferLeadership(to: NodeId | null): TransferOutcome {
     if (this.core.protocol === 'chain') return { ok: false, reason: 'no-target' };
     const outcome = this.core.transferLeadership(to);
@@ -252,12 +255,12 @@ export class Replica {
     this.#port.schedule();
   }
 
-  /** Whether this node keeps the log, and no state. */
+  /** Whether this node is a witness, which stores the log but no database. */
   get isWitness(): boolean {
     return this.#options.isWitness;
   }
 
-  /** Whether the state of this node is damaged and waits for a copy. */
+  /** Whether this node's state is damaged and must be replaced by a snapshot from another node. */
   get damaged(): boolean {
     return this.#damaged;
   }
@@ -301,7 +304,9 @@ export class Replica {
     this.#interpret(effects);
   }
 
-  /** Keeps entries after `index` while `key` (a transfer to a follower) needs them. */
+  /**
+   * Protects entries after `index` from compaction. `key` identifies the transfer that needs them.
+   */
   pin(key: string, index: Index): void {
     this.#compaction.pin(key, index);
   }
@@ -341,7 +346,7 @@ export class Replica {
     if (this.#damaged) return;
     const { applied } = this.#options.machine;
     if (applied < this.core.first - 1) {
-      const text = 'its database is damaged, and no other node has it: load a backup';
+      const text = 'its database is damaged, and no other node has a copy: load a backup';
       this.#port.fatal(new QuorliteError('corrupt', `Cannot open group ${this.group}: ${text}`));
       return;
     }
@@ -375,7 +380,7 @@ export class Replica {
     this.#compaction.compact(trailingBytes, done);
   }
 
-  /** Ends every wait. The machine is closed by its owner. */
+  /** Ends all pending requests. Does not close the state machine; its owner does that. */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;

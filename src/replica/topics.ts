@@ -1,41 +1,43 @@
 /**
- * Type numbers of calls (with a response) and notes (one-way) between nodes. A single list prevents
+ * Type numbers of the requests and one-way messages between nodes. A single list prevents
  * collisions; numbers are never reused. `src/peer/calls.ts` uses 6 and 32774.
  */
 export const TOPIC = {
-  /** Call: a piece of a snapshot, answered with the offset wanted next. */
+  /** Sends a chunk of a snapshot. The response is the offset that the receiver needs next. */
   snapshot: 2,
-  /** Call: send a copy of the state, of at least this index. */
+  /** Requests a snapshot that includes at least the given log index. */
   copy: 5,
-  /** Call: add me to the cluster. */
+  /** Requests that the sender be added to the cluster. */
   join: 10,
-  /** Call: remove a member. */
+  /** Requests the removal of a member. */
   remove: 11,
-  /** Call: hand leadership over. */
+  /** Requests a leadership transfer. */
   transfer: 12,
-  /** Call: persist a group's state and report whether the group may sleep. */
+  /** Asks a node to persist a group's state and report whether the group may be suspended. */
   settle: 14,
-  /** Call: let a group sleep. */
+  /** Asks a node to suspend an idle group. */
   sleep: 15,
-  /** Call: the address at which a node serves gRPC. */
+  /** Requests the address at which a node serves gRPC. */
   grpcAddress: 16,
-  /** Call: an empty request, used to measure the round trip. */
+  /** An empty request, used to measure the round-trip time. */
   ping: 13,
-  /** Call: a command to execute. */
+  /** Asks the leader to execute a command. */
   propose: 20,
-  /** Call: a read to be answered by the leader. */
+  /** Asks the leader to serve a read. */
   read: 21,
-  /** Call: the digest of the state at an index. */
+  /** Requests the digest of a node's state at a given log index. */
   digest: 22,
-  /** Call: put an index into the log at which every node keeps its state for a while. */
+  /** Asks the leader to log an entry at which all nodes pin their state, so it can be compared. */
   hold: 23,
-  /** Call: the rows that entries after an index have changed. */
+  /** Requests the rows that were changed after a given log index. */
   changes: 24,
-  /** Call: close a database that another one replaces, or open it again. */
+  /** Asks the leader to close a database that is being replaced, or to reopen it. */
   close: 25,
-  /** Note: a message of a chain. Each `forward` uses the second topic, and so the bulk channel. */
+  /**
+   * One-way chain replication messages. `forward` messages use `chainEntries` (the bulk channel).
+   */
   chain: 30,
   chainEntries: 32_798,
-  /** Note: the state of a node's chains, for the coordinator. */
+  /** A one-way message that reports the status of a node's chains to the coordinator. */
   chainReports: 31,
 } as const;

@@ -118,10 +118,10 @@ test('HTTPS: a rejected client certificate is reported with the reason', async (
   assert.match(await ask(authority.issue({ commonName: 'app' })), /^HTTP\/1.1 200 OK\r\n/);
   assert.match(
     await ask({}),
-    /^HTTP\/1.1 403 .*clients need a certificate: it has no certificate/s,
+    /^HTTP\/1.1 403 .*clients need a certificate: no certificate was presented/s,
   );
   const stranger = new Authority('stranger').issue({ commonName: 'app' });
-  assert.match(await ask(stranger), /^HTTP\/1.1 403 .*not accepted here, CN=stranger/s);
+  assert.match(await ask(stranger), /^HTTP\/1.1 403 .*untrusted authority: CN=stranger/s);
   const other = authority.issue({ commonName: 'bücher' });
   assert.match(await ask(other), /^HTTP\/1.1 403 .*is bücher, expected app\n$/s);
   assert.equal(setup.database.calls.length, 1);

@@ -115,11 +115,11 @@ function concludeVote(
   let reason: string | null = null;
   if (inMeta !== null && isNewer(inMeta, found)) {
     hardState = inMeta;
-    reason = `the meta file has term ${inMeta.term}, but the journal only ${found.term}`;
+    reason = `the meta file has term ${inMeta.term}, but the journal only has term ${found.term}`;
   } else if (recovered.replay.voteLost.has(summary.group)) {
     const votedSame = inMeta !== null && inMeta.term === found.term;
     hardState = votedSame ? inMeta : { term: found.term, vote: self };
-    reason = `the record of its vote in term ${found.term} is damaged`;
+    reason = `the record of this node's vote in term ${found.term} is damaged`;
   } else if (recovered.lossy !== null && inMeta === null && !meta.complete) {
     hardState = { term: found.term, vote: found.vote ?? self };
   }

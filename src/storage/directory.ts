@@ -47,7 +47,7 @@ export class DataDirectory {
   readonly #disk: Disk;
   #identification: Identification;
 
-  /** Use `open`. */
+  /** Internal. Call `DataDirectory.open` instead. */
   constructor(options: {
     readonly disk: Disk;
     readonly path: string;
@@ -161,7 +161,7 @@ export class DataDirectory {
     throw new QuorliteError(
       'configuration',
       `Cannot open ${directory}: it belongs to another database or node. Put the original back, ` +
-        'or move this directory away so that the node copies the database from the others',
+        'or move this directory away so that the node copies the database from other nodes',
     );
   }
 
@@ -241,8 +241,8 @@ function createIdentification(
   if (leftovers.length > 0) {
     throw new QuorliteError(
       'configuration',
-      `Cannot open ${path}: quorlite.json is missing beside ${leftovers.join(', ')}. Restore it, ` +
-        'or use an empty directory',
+      `Cannot open ${path}: quorlite.json is missing, but the directory contains ` +
+        `${leftovers.join(', ')}. Restore quorlite.json, or use an empty directory`,
     );
   }
   const identification: Identification = {
@@ -299,13 +299,13 @@ export function readIdentification(disk: Disk, file: string): Identification {
     throw new QuorliteError(
       'wrong-version',
       `Cannot open ${file}: it was made by quorlite ${String(createdBy)} with format ` +
-        `${formatVersion}, this quorlite reads ${DIRECTORY_VERSION}. Use a newer quorlite`,
+        `${formatVersion}; this release supports ${DIRECTORY_VERSION}. Use a newer quorlite`,
     );
   }
   if (formatVersion === 1) {
     throw new QuorliteError(
       'wrong-version',
-      `Cannot open ${file}: it was made by quorlite 0.1, and this one keeps databases in another ` +
+      `Cannot open ${file}: it was made by quorlite 0.1, which stored databases in a different ` +
         "format. To migrate the data: sqlite3 databases/main/main.db 'DROP TABLE " +
         "__quorlite_state' .dump > dump.sql (in a copy of this directory), start with an empty " +
         'data directory, then quorlite shell --file dump.sql',

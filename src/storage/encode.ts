@@ -73,7 +73,10 @@ export function writeChange(out: FrameWriter, change: Change, changes: Change[])
       out.end();
       break;
     case 'entries': {
-      assert(change.last < change.first, () => 'only a truncation has no entries to write');
+      assert(
+        change.last < change.first,
+        () => 'writeChange() accepts only truncations; use writeEntries() for entries',
+      );
       const { group, first } = change;
       out.begin({ kind: 'entries', flags: 0, group, first, term: 0, count: 0 }).varint(0);
       out.end();

@@ -82,7 +82,7 @@ export class FrameWriter {
 
   /** Starts a frame. Write its payload to the returned writer, then call `end`. */
   begin(name: FrameName): ByteWriter {
-    assert(!this.#opened, () => `${name.kind} begun inside a frame`);
+    assert(!this.#opened, () => `Cannot begin a ${name.kind} frame before the previous frame ends`);
     this.#opened = true;
     const out = this.#bytes;
     this.#starts.push(out.length);

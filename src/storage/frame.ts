@@ -18,7 +18,7 @@ export const SECTOR_BYTES = 512;
 /** Size of a frame header. */
 export const FRAME_HEADER_BYTES = 64;
 
-/** `QLF1`; on disk it is XORed with the segment's salt. */
+/** The magic number of a frame, `QLF1` in ASCII. On disk it is XORed with the segment's salt. */
 export const FRAME_MAGIC = 0x31464c51;
 
 /** Minimum payload size of a pad frame. None of its bytes is zero. */

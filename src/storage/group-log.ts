@@ -2,7 +2,7 @@ import type { Entry, Index } from '../raft/entry.ts';
 
 /** A group's log during journal replay. It may have gaps. */
 export class GroupLog {
-  /** By index; absent where a frame was lost or its segment is gone. */
+  /** The entries by log index. An entry is absent if its frame was lost or its segment deleted. */
   readonly #entries = new Map<Index, Entry>();
   #last: Index;
 

@@ -146,7 +146,7 @@ class Life {
     }
     const last = states.at(-1);
     opened.journal.append(group, write, () => {
-      assert(!this.#struck, 'acknowledged after the end');
+      assert(!this.#struck, 'a write was acknowledged after the fatal fault');
       if (last !== undefined) last.acknowledged = true;
       if (this.#percent(20)) this.#write(opened, group);
     });
@@ -196,7 +196,7 @@ class Life {
         ({ model }, at) => at >= acknowledged && describeGroup(model) === text,
       );
       const model = states[match]?.model;
-      assert(model !== undefined, `group ${group} came back as\n${text}\n${story()}`);
+      assert(model !== undefined, `group ${group} was recovered as\n${text}\n${story()}`);
       // Recovered state must be durable, so it must also survive the next restart.
       next.set(group, [{ model, acknowledged: true }]);
     }

@@ -128,9 +128,9 @@ function check(disk: MemoryDisk, told: Told, what: string): void {
     disk.crash(() => true);
     return describeGroup(found ?? new ModelGroup());
   });
-  assert.equal(texts[0], texts[1], `${what}: the second start`);
+  assert.equal(texts[0], texts[1], `${what}: the second start recovered a different state`);
   const allowed = told.models.slice(told.acknowledged).map((model) => describeGroup(model));
-  assert(allowed.includes(texts[0] ?? ''), `${what} came back as\n${texts[0]}`);
+  assert(allowed.includes(texts[0] ?? ''), `${what} was recovered as\n${texts[0]}`);
 }
 
 for (const options of OPTIONS) {
@@ -153,13 +153,17 @@ for (const options of OPTIONS) {
         if (again === null) break;
         const numberAgain = numbered();
         again.disk.crash((asked) => lost(numberAgain(asked)));
-        check(again.disk, again.told, `call ${end}, pattern ${pattern} of ${count} things`);
+        check(
+          again.disk,
+          again.told,
+          `call ${end}, pattern ${pattern} of ${count} unsynced changes`,
+        );
         deaths++;
       }
       const killed = dieAt(end, options);
       killed?.disk.kill();
-      if (killed !== null) check(killed.disk, killed.told, `call ${end}, the process`);
+      if (killed !== null) check(killed.disk, killed.told, `call ${end}, process killed`);
     }
-    assert(deaths > 300, `${deaths} deaths`);
+    assert(deaths > 300, `only ${deaths} crashes were tested`);
   });
 }

@@ -20,7 +20,7 @@ import { decodeSegmentHeader, SEGMENT_BYTES_MIN, SEGMENT_HEADER_BYTES } from './
 
 type Models = Map<GroupId, ModelGroup>;
 
-/** Several groups over several segments, acknowledged, compacted and closed. */
+/** Builds a compacted journal with acknowledged writes of several groups in several segments. */
 function smallJournal(close: boolean): { readonly disk: MemoryDisk; readonly models: Models } {
   const clock = new TestClock();
   const disk = testDisk(clock);
@@ -48,7 +48,7 @@ function smallJournal(close: boolean): { readonly disk: MemoryDisk; readonly mod
   return { disk, models };
 }
 
-/** Opens a copy; null when the node refuses to start. */
+/** Opens the journal on a copy of the disk. Returns null if the journal refuses to open. */
 function reopen(disk: MemoryDisk): Opened | null {
   try {
     return openTestJournal(disk, new TestClock(), { spares: 0 });
@@ -303,7 +303,7 @@ test('L1: the node starts after losing any subset of sectors of the last flush g
   before.apply(acknowledged);
   journal.append(1, acknowledged, () => {});
   journal.flush();
-  // A machine that dies in the middle of a sync: written, not durable.
+  // Simulate a crash during a sync, so that the data is written but not durable.
   disk.fault = ({ operation }) => (operation === 'sync' ? 'disk' : null);
   const sectors = new Set<number>();
   const image = disk.readAll('/data/journal/0000000000000001.seg');

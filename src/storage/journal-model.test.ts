@@ -124,7 +124,7 @@ class Run {
       const match = states.findIndex(
         ({ model }, at) => at >= acknowledged && describeGroup(model) === text,
       );
-      assert(match >= 0, `group ${group} came back as\n${text}\n${story()}`);
+      assert(match >= 0, `group ${group} was recovered as\n${text}\n${story()}`);
       assert.equal(found?.recovering ?? null, null, story());
       const model = new ModelGroup();
       model.hardState = found?.hardState ?? model.hardState;

@@ -13,7 +13,7 @@ export interface JournalOptions {
   /** The file `meta`, outside `directory`. */
   readonly metaPath: string;
   readonly identity: Identity;
-  /** A multiple of 4096, at least 8192. */
+  /** Size of a segment file. Must be a multiple of 4096 and at least 8192. */
   readonly segmentBytes: number;
   /** Number of empty segments to preallocate. */
   readonly spares: number;

@@ -113,7 +113,7 @@ for (const fault of ['killed', 'disk'] as const) {
       // Lose the first sector of each unsynced slot and keep the rest.
       disk.fault = null;
       disk.crash((what) => what.kind === 'sector' && what.offset % META_SLOT_BYTES === 0);
-      assert(newestMeta(disk) >= durable, `call ${nth}: meta went back`);
+      assert(newestMeta(disk) >= durable, `call ${nth}: the meta file lost a durable version`);
       const found = openTestJournal(disk, new TestClock(), { spares: 0 }).groups.get(1);
       assert.equal(found?.recovering, null, `call ${nth}`);
       assert(found.hardState.term >= 1, `call ${nth}`);

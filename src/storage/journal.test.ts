@@ -430,7 +430,10 @@ test('L10: one damaged meta slot is tolerated; two, or a newer format, are rejec
     );
     copy.flip('/data/meta', 21, 1);
     copy.flip('/data/meta', META_SLOT_BYTES + 21, 1);
-    assert.throws(() => openTestJournal(copy, clock), { code: 'corrupt', message: /both copies/ });
+    assert.throws(() => openTestJournal(copy, clock), {
+      code: 'corrupt',
+      message: /both metadata copies/,
+    });
   }
   disk.remove('/data/meta');
   assert.throws(() => openTestJournal(disk, clock), {

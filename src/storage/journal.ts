@@ -33,7 +33,7 @@ import { SyncPolicy } from './sync-policy.ts';
 /** The batch size that `status` assumes when it reports the sync mode under load. */
 const MANY_ENTRIES = 64;
 
-/** Idle time after which the journal writes a durable mark frame. */
+/** Idle time after which the journal writes a frame that marks all earlier frames as durable. */
 const IDLE_MS = 20;
 
 export { JOURNAL_DEFAULTS } from './journal-options.ts';
@@ -85,7 +85,7 @@ export class Journal {
   #markedSeq: number;
   readonly #hints = new Map<GroupId, number>();
 
-  /** Use `open`. */
+  /** Internal. Call `Journal.open` instead. */
   constructor(options: JournalOptions, opened: OpenedJournal) {
     this.#options = options;
     this.#identity = options.identity;
@@ -226,7 +226,7 @@ export class Journal {
     if (flush.dones.length === 0 && this.#writer.frames === 0) return true;
     this.#pending = { changes: [], dones: [], entries: 0 };
     if (this.#writer.frames === 0) {
-      // Only commit hints: nothing to write, and everything before is durable.
+      // The batch only updates commit indexes, which need no write. Earlier batches are durable.
       this.#enter(flush);
       this.#acknowledge(flush);
       return true;

@@ -45,7 +45,7 @@ interface Range {
 
 interface SegmentLedger {
   readonly bytes: number;
-  /** See `setEnd`. */
+  /** Sequence number of the segment's last valid frame. */
   readonly end: number;
   readonly ranges: Map<GroupId, Range[]>;
 }

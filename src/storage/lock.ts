@@ -7,7 +7,7 @@ import { messageOf, QuorliteError } from '../base/errors.ts';
 export class DirectoryLock {
   readonly #database: DatabaseSync;
 
-  /** Use `acquire`. */
+  /** Internal. Call `DirectoryLock.acquire` instead. */
   constructor(database: DatabaseSync) {
     this.#database = database;
   }
@@ -84,7 +84,7 @@ function lockFailure(path: string, database: DatabaseSync, cause: unknown): Quor
   const who = pid === null ? 'another process' : `process ${pid}`;
   return new QuorliteError(
     'locked',
-    `Cannot lock ${path}: ${who} uses this data directory; stop it, or give this node another one`,
+    `Cannot lock ${path}: ${who} uses this data directory; stop it, or use another directory`,
     { cause },
   );
 }

@@ -95,7 +95,8 @@ export class MemoryDisk implements Disk {
 
   list(directory: string): string[] {
     this.strike('list', directory);
-    if (!this.#directories.has(directory)) throw this.#error(`list ${directory}`, 'not there');
+    if (!this.#directories.has(directory))
+      throw this.#error(`list ${directory}`, 'no such directory');
     const prefix = `${directory}/`;
     const paths = [...this.#names.keys(), ...this.#directories];
     return paths
@@ -268,7 +269,7 @@ export class MemoryDisk implements Disk {
 
   #file(path: string, operation: string): MemoryFile {
     const file = this.#names.get(path);
-    if (file === undefined) throw this.#error(`${operation} ${path}`, 'not there');
+    if (file === undefined) throw this.#error(`${operation} ${path}`, 'no such file');
     return file;
   }
 

@@ -36,7 +36,7 @@ export interface Meta {
   readonly identity: Identity;
   /** Number of the newest segment with frames. Recovery fails if that segment is missing. */
   readonly segment: number;
-  /** Every frame up to this one was durable. */
+  /** Sequence number of the last journal frame known to be durable. */
   readonly durableSeq: number;
   readonly groups: readonly MetaGroup[];
   /** False if not all groups fit in the slot; `groups` then holds only the first ones. */
@@ -57,7 +57,7 @@ export class MetaFile {
   /** Slots that were not empty and not valid when the file was opened. */
   readonly damagedSlots: number;
 
-  /** Use `create` or `open`. */
+  /** Internal. Call `MetaFile.create` or `MetaFile.open` instead. */
   constructor(file: DiskFile, meta: Meta, damagedSlots: number) {
     this.#file = file;
     this.#meta = meta;
@@ -111,7 +111,7 @@ export class MetaFile {
     if (newer?.kind === 'newer') {
       throw new QuorliteError(
         'wrong-version',
-        `Cannot read ${path}: it has format ${newer.format}, this quorlite reads ${META_VERSION}`,
+        `Cannot read ${path}: it has format ${newer.format}; this release reads ${META_VERSION}`,
       );
     }
     let meta: Meta | null = null;
@@ -121,7 +121,7 @@ export class MetaFile {
     if (meta === null) {
       throw new QuorliteError(
         'corrupt',
-        `Cannot read ${path}: both copies are damaged, so the terms and votes of this node are ` +
+        `Cannot read ${path}: both metadata copies are damaged, so the Raft terms and votes are ` +
           'unknown. ' +
           RESTORE_OR_REJOIN,
       );

@@ -112,11 +112,11 @@ class NodeFile implements DiskFile {
   }
 
   size(): number {
-    return attempt(`measure ${this.#path}`, () => fs.fstatSync(this.#descriptor).size);
+    return attempt(`get the size of ${this.#path}`, () => fs.fstatSync(this.#descriptor).size);
   }
 
   read(into: Uint8Array, position: number): number {
-    return attempt(`read ${into.length} bytes at ${position} of ${this.#path}`, () => {
+    return attempt(`read ${into.length} bytes at offset ${position} of ${this.#path}`, () => {
       let total = 0;
       while (total < into.length) {
         const left = into.length - total;
@@ -137,7 +137,7 @@ class NodeFile implements DiskFile {
         total += fs.writeSync(this.#descriptor, bytes, total, left, position + total);
       }
     } catch (error) {
-      throw failure(`write ${bytes.length} bytes at ${position} of ${this.#path}`, error);
+      throw failure(`write ${bytes.length} bytes at offset ${position} of ${this.#path}`, error);
     }
   }
 

@@ -37,7 +37,8 @@ export function openJournal(options: JournalOptions): OpenedJournal {
   const { disk, directory, segmentBytes } = options;
   assert(
     segmentBytes >= SEGMENT_BYTES_MIN && segmentBytes % SEGMENT_BYTES_UNIT === 0,
-    () => `segmentBytes ${segmentBytes} is not a multiple of ${SEGMENT_BYTES_UNIT}, at least 8192`,
+    () =>
+      `segmentBytes ${segmentBytes} must be a multiple of ${SEGMENT_BYTES_UNIT} and at least 8192`,
   );
   disk.makeDirectory(directory);
   const meta = openMeta(options);
@@ -151,7 +152,7 @@ function reportOf(
       file: metaPath,
       from: 0,
       to: 0,
-      message: 'one of two copies is damaged, possibly by a crash; the intact copy is used',
+      message: 'one of two copies of the metadata is damaged, possibly by a crash; using the other',
       advice: '',
     });
   }

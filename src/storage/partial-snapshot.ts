@@ -10,7 +10,7 @@ const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
 export interface SnapshotChunk {
   readonly offset: number;
   readonly bytes: Uint8Array;
-  /** `checksum(bytes)`. */
+  /** The CRC-32 checksum of `bytes`. */
   readonly crc: number;
 }
 

@@ -24,7 +24,7 @@ export interface GroupSummary {
   readonly hardState: HardState;
   readonly mark: SnapshotMark | null;
   readonly commit: Index;
-  /** Index of the last entry, or of the mark when there is none after it. */
+  /** Index of the last log entry or, if the log is empty, of the snapshot that precedes it. */
   readonly last: Index;
   /** Why acknowledged entries may be missing, or null. */
   readonly recovering: string | null;
@@ -148,7 +148,7 @@ export function decodeCheckpoint(payload: Uint8Array): Checkpoint {
   if (version > CHECKPOINT_VERSION) {
     throw new QuorliteError(
       'wrong-version',
-      `Cannot read the journal: a checkpoint has version ${version}, newer than this quorlite's`,
+      `Cannot read the journal: checkpoint version ${version} requires a newer quorlite`,
     );
   }
   const previousEnd = reader.u53();

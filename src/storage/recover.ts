@@ -36,7 +36,7 @@ export interface MovedFrame {
 /** The result of reading and replaying the segments. */
 export interface Recovered {
   readonly replay: Replay;
-  /** State before the frames that are moved. */
+  /** The journal's state before the frames that must be copied to the new segment. */
   readonly checkpoint: Checkpoint;
   readonly moved: readonly MovedFrame[];
   /** A sequence number higher than that of any frame found. */
@@ -250,7 +250,8 @@ class Recovery {
     if (piece.kind === 'bad-payload') {
       const cost = this.#replay.lose(frame, place.segment);
       this.#find('corrupt', where, `frame ${frame.seq} is damaged; lost data: ${cost}`);
-      if (this.#oldest && frame.kind === 'checkpoint') this.#lose('the oldest checkpoint');
+      if (this.#oldest && frame.kind === 'checkpoint')
+        this.#lose('the oldest checkpoint is damaged');
       return;
     }
     const payload = readPayload(place.bytes, frame);
@@ -308,7 +309,7 @@ class Recovery {
       return;
     }
     const message = `the data ${after} has damage that a crash cannot cause`;
-    this.#find('ambiguous', where, `${message}: it may have been acknowledged`);
+    this.#find('ambiguous', where, `${message}; acknowledged writes may be missing on this node`);
     this.#lose(message);
   }
 

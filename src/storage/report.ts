@@ -26,7 +26,7 @@ export interface Finding {
 export interface RecoveryReport {
   readonly segments: number;
   readonly frames: number;
-  /** Every frame up to this one is known to have been durable. */
+  /** Sequence number of the last frame known to have been durable. */
   readonly durableSeq: number;
   /** Number of frames after `durableSeq` that were copied to the new segment. */
   readonly framesMoved: number;
@@ -40,8 +40,8 @@ export interface RecoveryReport {
 
 /** Advice for the operator about damage that is repaired from the leader. */
 export const ADVICE_REPAIR: string =
-  'If a majority of each group is intact, the node stops voting and is repaired automatically ' +
-  'by its leaders. Check the disk; replace it when this happens again';
+  'This node stops voting and is repaired automatically from other nodes, if a majority of ' +
+  'the replicas is intact. Check the disk; replace it if this happens again';
 
 /** Advice for the operator when a damaged or missing file prevents the node from starting. */
 export const RESTORE_OR_REJOIN: string =

@@ -18,7 +18,7 @@ export interface Damage {
   readonly from: number;
   /** Offset of the next valid header, or the end of the file. */
   readonly to: number;
-  /** Whether a crash or a short write explains it (`isTorn`). */
+  /** Whether a crash or a short write can explain the damage; see `isTorn`. */
   readonly torn: boolean;
 }
 

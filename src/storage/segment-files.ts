@@ -95,7 +95,10 @@ function checkNumbers(directory: string, used: readonly SegmentFile[]): void {
   for (const [at, { header }] of used.entries()) {
     const expected = (used[0]?.header.seq ?? 0) + at;
     if (header.seq !== expected) {
-      throw refuse(`${directory}/${segmentName(expected)}`, 'it is missing, and later ones exist');
+      throw refuse(
+        `${directory}/${segmentName(expected)}`,
+        'it is missing, but later segments exist',
+      );
     }
   }
 }
@@ -124,6 +127,6 @@ function consecutiveSpares(
 function refuse(path: string, what: string): QuorliteError {
   return new QuorliteError(
     'corrupt',
-    `Cannot read journal segment ${path}: ${what}, which no crash can cause. ${RESTORE_OR_REJOIN}`,
+    `Cannot read journal segment ${path}: ${what}. A crash cannot cause this. ${RESTORE_OR_REJOIN}`,
   );
 }

@@ -101,7 +101,7 @@ export function decodeSegmentHeader(block: Uint8Array): SegmentHeader | null {
   if (version !== JOURNAL_VERSION) {
     throw new QuorliteError(
       'wrong-version',
-      `Cannot read the journal: it has format ${version}, this quorlite reads ${JOURNAL_VERSION}`,
+      `Cannot read the journal: it has format ${version}; this release reads ${JOURNAL_VERSION}`,
     );
   }
   reader.u32();
@@ -125,7 +125,7 @@ export function checkIdentity(what: string, found: Identity, own: Identity): voi
     throw new QuorliteError(
       'wrong-incarnation',
       `Cannot use ${what}: it was written by node ${found.node} (${found.incarnation}), ` +
-        `this data directory belongs to node ${own.node} (${own.incarnation})`,
+        `but this data directory belongs to node ${own.node} (${own.incarnation})`,
     );
   }
 }

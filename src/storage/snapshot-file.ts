@@ -68,7 +68,7 @@ export function decodeSnapshot(bytes: Uint8Array, path: string): SnapshotOffer {
     throw new QuorliteError(
       'wrong-version',
       `Cannot read ${path}: it has format ${formatVersion}, ` +
-        `this quorlite reads ${SNAPSHOT_VERSION}`,
+        `but this version reads ${SNAPSHOT_VERSION}`,
     );
   }
   if (

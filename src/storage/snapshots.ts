@@ -63,7 +63,7 @@ export class SnapshotStore {
   readonly #partials = new Map<string, PartialSnapshot>();
   #temporaries = 0;
 
-  /** Use `open`. */
+  /** Internal. Call `SnapshotStore.open` instead. */
   constructor({ disk, clock, directory }: SnapshotStoreOptions) {
     this.#disk = disk;
     this.#clock = clock;
@@ -130,7 +130,7 @@ export class SnapshotStore {
     if (!isOffer(offer)) {
       throw new QuorliteError(
         'invalid-request',
-        'Cannot receive a snapshot: the offer is malformed',
+        'Cannot receive a snapshot: its metadata is malformed',
       );
     }
     const have = this.#snapshots.get(snapshotName(offer)) ?? null;
@@ -160,7 +160,7 @@ export class SnapshotStore {
       throw new QuorliteError(
         'corrupt',
         `Cannot accept snapshot ${snapshotName(offer)}: ${found.size} bytes with hash ` +
-          `${found.hash} were received, but ${offer.size} bytes with ${offer.id} were offered`,
+          `${found.hash} were received; expected ${offer.size} bytes with hash ${offer.id}`,
       );
     };
     this.#settle(path, done, describe);
@@ -260,7 +260,8 @@ export class SnapshotStore {
       hashFile(file, this.#clock, this.#cancellation, (hashError, found) => {
         file.close();
         try {
-          if (hashError !== null || found === null) throw hashError ?? new Error('no hash');
+          if (hashError !== null || found === null)
+            throw hashError ?? new Error('Cannot compute the hash of the snapshot file');
           this.#complete(path, describe(found), done);
         } catch (error) {
           fail(error);
@@ -308,7 +309,7 @@ export class SnapshotStore {
     try {
       this.#disk.remove(path);
     } catch {
-      // The next start removes it.
+      // Ignore the error: the file is removed at the next start.
     }
   }
 

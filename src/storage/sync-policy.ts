@@ -64,7 +64,7 @@ export class SyncPolicy {
   /** Records the duration of an inline (`onThread`) or background sync. */
   record(ms: number, onThread: boolean): void {
     const worst = this.#limits.syncInlineWorstMs;
-    const oldest = must(this.#recent[this.#at], () => `no sync ${this.#at}`);
+    const oldest = must(this.#recent[this.#at], () => `No sync duration in slot ${this.#at}`);
     if (oldest > worst) this.#slow--;
     if (ms > worst) this.#slow++;
     this.#recent[this.#at] = ms;

@@ -36,7 +36,7 @@ test('CredentialStore says what to do about files that cannot be used', () => {
   refuses({ ...files, cert: missing }, /missing as certificate: there is no such file$/);
   refuses({ ...files, cert: text }, /text as certificate: it is not in PEM format/);
   refuses({ ...files, key: text }, /text as private key: it is not in PEM format/);
-  refuses({ ...files, ca: text }, /text as certificate of the authority: it is not in PEM format/);
+  refuses({ ...files, ca: text }, /text as CA certificate: it is not in PEM format/);
   const { key } = folder.pair('second', second);
   refuses({ ...files, key }, /second.key as private key: it does not belong to .*first.crt/);
 });
@@ -45,7 +45,7 @@ test('CredentialStore refuses a private key that others may read', () => {
   using folder = new CertificateFolder();
   const files = { ...folder.pair('first', first), ca: null };
   chmodSync(files.key, 0o644);
-  refuses(files, /first.key as private key: other users may read it; chmod 600 /);
+  refuses(files, /first.key as private key: other users may read it; run chmod 600 /);
   chmodSync(files.key, 0o400);
   accepts(files);
 });
@@ -62,10 +62,13 @@ test('CredentialStore warns of a certificate that others will refuse', () => {
     accepts({ ...folder.pair('n', issued), ca: null }, recordingLogger(lines));
   }
   assert.equal(lines.length, 2);
-  assert.match(lines[0] ?? '', /^warn Clients and peers will reject .*it expired on \d{4}-/);
+  assert.match(
+    lines[0] ?? '',
+    /^warn Clients and peers will reject .*the certificate expired on \d{4}-/,
+  );
   assert.match(
     lines[1] ?? '',
-    /^warn Clients and peers will reject .*it is not valid before \d{4}-/,
+    /^warn Clients and peers will reject .*the certificate is not valid before \d{4}-/,
   );
 });
 

@@ -84,7 +84,7 @@ export class CredentialStore {
     const problem = dateProblem(new X509Certificate(this.#credentials.cert));
     if (problem === null) return;
     const text = 'Clients and peers will reject the certificate of this node';
-    this.#logger.warn?.(text, { cert: this.files.cert, reason: `it ${problem}` });
+    this.#logger.warn?.(text, { cert: this.files.cert, reason: `the certificate ${problem}` });
   }
 }
 
@@ -113,9 +113,9 @@ function readCredentials(files: CertificateFiles): Credentials {
   const certificate = parse(files.cert, 'certificate', () => new X509Certificate(cert));
   const privateKey = parse(files.key, 'private key', () => createPrivateKey(key));
   checkKey(files, certificate, privateKey);
-  const ca = files.ca === null ? undefined : readPem(files.ca, 'certificate of the authority');
+  const ca = files.ca === null ? undefined : readPem(files.ca, 'CA certificate');
   if (ca !== undefined && files.ca !== null) {
-    parse(files.ca, 'certificate of the authority', () => new X509Certificate(ca));
+    parse(files.ca, 'CA certificate', () => new X509Certificate(ca));
   }
   const context = parse(files.cert, 'certificate', () => createSecureContext({ cert, key, ca }));
   return { cert, key, ca, context };
@@ -130,7 +130,7 @@ function checkKey(files: CertificateFiles, certificate: X509Certificate, key: Ke
   if (process.platform === 'win32') return;
   const { mode, uid } = statSync(files.key);
   if ((mode & (uid === 0 ? OTHERS_OF_ROOT : OTHERS)) === 0) return;
-  throw unusable(files.key, 'private key', `other users may read it; chmod 600 ${files.key}`);
+  throw unusable(files.key, 'private key', `other users may read it; run chmod 600 ${files.key}`);
 }
 
 function readPem(path: string, what: string): Buffer {
@@ -144,7 +144,8 @@ function parse<T>(path: string, what: string, make: () => T): T {
     const { code } = error as NodeJS.ErrnoException;
     let reason = messageOf(error);
     if (code === 'ENOENT') reason = 'there is no such file';
-    else if (code === 'ERR_MISSING_PASSPHRASE') reason = 'it has a passphrase; remove it';
+    else if (code === 'ERR_MISSING_PASSPHRASE')
+      reason = 'it has a passphrase; remove the passphrase';
     else if (code?.startsWith('ERR_OSSL') === true) reason = `it is not in PEM format (${reason})`;
     throw unusable(path, what, reason);
   }

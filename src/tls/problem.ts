@@ -27,16 +27,16 @@ const ERRORS: Readonly<Record<string, string>> = {
 export function certificateProblem(socket: TLSSocket, expected: Expected): string | null {
   const certificate = socket.getPeerX509Certificate();
   // Check this first: Node reports a resumed session as authorized even without a certificate.
-  if (certificate === undefined) return 'it has no certificate';
+  if (certificate === undefined) return 'no certificate was presented';
   if (!socket.authorized) return chainProblem(certificate, String(socket.authorizationError));
   const { name, commonName } = expected;
   if (name !== null && !isFor(certificate, name)) {
-    const text = `its certificate is for ${namesIn(certificate)}, expected ${name}`;
-    return `${text}; if that is right, give --peer-verify-name`;
+    const text = `the remote certificate is for ${namesIn(certificate)}, expected ${name}`;
+    return `${text}; to accept a different name, set --peer-verify-name`;
   }
   const { CN: found = 'missing' } = certificate.toLegacyObject().subject;
   if (commonName === null || found === commonName) return null;
-  return `the common name of its certificate is ${String(found)}, expected ${commonName}`;
+  return `the common name of the remote certificate is ${String(found)}, expected ${commonName}`;
 }
 
 /** Returns a readable message for a TLS or socket error. */
@@ -58,12 +58,12 @@ function namesIn(certificate: X509Certificate): string {
 
 function chainProblem(certificate: X509Certificate, code: string): string {
   const dates = dateProblem(certificate);
-  if (dates !== null) return `its certificate ${dates}`;
+  if (dates !== null) return `the remote certificate ${dates}`;
   if (code === 'INVALID_PURPOSE') {
-    return 'its certificate has the wrong key usage; create one for serverAuth and clientAuth';
+    return 'the remote certificate has the wrong key usage; it needs serverAuth and clientAuth';
   }
   const issuer = oneLine(certificate.issuer);
-  return `its certificate comes from an authority that is not accepted here, ${issuer} (${code})`;
+  return `the remote certificate was issued by an untrusted authority: ${issuer} (${code})`;
 }
 
 function oneLine(name: string): string {

@@ -113,7 +113,7 @@ describe('a database on a chain', () => {
     const set = (chain: unknown): Promise<unknown> =>
       cluster.node(0).databases.configure('strict', { chain }, MS);
     await assert.rejects(set({ order: ['n9'] }), /no node "n9".*"n1"/);
-    await assert.rejects(set({ order: ['n1', 'n1'] }), /different names/);
+    await assert.rejects(set({ order: ['n1', 'n1'] }), /unique names/);
     await assert.rejects(set({ zones: ['mars:2'] }), /no zone "mars"/);
     await assert.rejects(set({ restartEpoch: 99 }), /current epoch is \d+, not 99/);
     await assert.rejects(servedBy(database, { minIndex: 999, timeoutMs: 50 }), /not 999/);

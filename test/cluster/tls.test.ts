@@ -135,7 +135,7 @@ test('three nodes form a cluster over mutual TLS and reject untrusted certificat
   const other = cluster.start(3, ['--join', join], {}, new Authority('stranger'));
   cluster.start(4, ['--join', join], { names: ['db9.example'] });
   await until('both refusals', () => {
-    const isOtherTold = /TLS: its certificate comes from an authority/.test(other.stderr);
+    const isOtherTold = /TLS: the remote certificate was issued by an untrusted/.test(other.stderr);
     const inside = cluster.nodes.slice(0, 3).map(({ stderr }) => stderr);
     const isNamed = inside.some((lines) => /for db9.example, expected 127.0.0.1/.test(lines));
     return isOtherTold && isNamed ? true : null;

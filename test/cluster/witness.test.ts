@@ -101,7 +101,10 @@ test('a witness cannot change its role or bootstrap a cluster', async () => {
     role: 'witness',
     joinTimeoutMs: 1000,
   });
-  assert.match((await another.stopped)?.message ?? '', /one witness at most, and n3 is one/);
+  assert.match(
+    (await another.stopped)?.message ?? '',
+    /one witness at most: remove the witness n3/,
+  );
 });
 
 test('quorlite recover on a witness restores a database from its complete log', async () => {

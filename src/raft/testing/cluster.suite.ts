@@ -40,7 +40,9 @@ export function bytesOf(text: string): Uint8Array {
   return new TextEncoder().encode(text);
 }
 
-/** A log in figure 7's notation: the term of each entry, from index 1. */
+/**
+ * Builds a log from the term of each entry, starting at index 1, as in figure 7 of the Raft paper.
+ */
 export function logOf(terms: readonly Term[]): Entry[] {
   return terms.map((term, at) => ({
     index: at + 1,
@@ -83,7 +85,7 @@ export class Cluster {
   }
 
   get(id: NodeId): Member {
-    return must(this.members.get(id), () => `There is no ${id}`);
+    return must(this.members.get(id), () => `There is no node ${id}`);
   }
 
   /** Returns the role of a member. */
@@ -139,7 +141,7 @@ export class Cluster {
       }
       if (this.deliver() === 0) return;
     }
-    throw new Error('The cluster does not come to rest');
+    throw new Error('The cluster did not become idle');
   }
 
   /** Ticks one member now. */
@@ -159,7 +161,7 @@ export class Cluster {
       const after = member.raft.status();
       if (after.role !== role || after.term !== term) return;
     }
-    throw new Error(`${id} stays ${role} of term ${term}`);
+    throw new Error(`${id} is still ${role} in term ${term} after its timeout`);
   }
 
   /** Advances the time, ticking each member at its deadlines and delivering messages instantly. */
@@ -184,7 +186,8 @@ export class Cluster {
     this.stabilize();
     this.run(10);
     const member = this.get(id);
-    if (this.role(id) !== 'leader') throw new Error(`${id} is ${this.role(id)}`);
+    if (this.role(id) !== 'leader')
+      throw new Error(`${id} was not elected; its role is ${this.role(id)}`);
     return member;
   }
 
@@ -192,7 +195,10 @@ export class Cluster {
     const member = this.get(id);
     const { refusal } = member.raft;
     const result = member.raft.propose(commands.map(bytesOf));
-    assert((result.ok ? null : result.reason) === refusal, () => `${id} foretold ${refusal}`);
+    assert(
+      (result.ok ? null : result.reason) === refusal,
+      () => `The proposal result on ${id} differs from the predicted refusal: ${refusal}`,
+    );
     member.drain();
     return result;
   }
@@ -214,7 +220,7 @@ export class Cluster {
     this.wire = this.wire.filter((message) => !this.#isCut(message));
   }
 
-  /** Cuts one direction only. */
+  /** Blocks messages between two nodes in one direction only. */
   cut(from: NodeId, to: NodeId): void {
     this.#cut.add(`${from}>${to}`);
   }

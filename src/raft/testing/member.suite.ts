@@ -82,7 +82,7 @@ export class Member {
     }
   }
 
-  /** The oldest writes become durable. */
+  /** Completes the oldest `count` pending writes, making them durable. */
   finishWrites(count: number = this.writes.length): void {
     for (let at = 0; at < count; at++) {
       const write = this.writes.shift();
@@ -96,7 +96,7 @@ export class Member {
     for (const deferred of held) this.#sendAfter(deferred);
   }
 
-  /** Simulates a crash. Pending writes are lost, except the oldest `survive` of them. */
+  /** Simulates a crash. `survive` is how many of the oldest pending writes still reach the disk. */
   crash(survive = 0): void {
     for (const write of this.writes.slice(0, survive)) this.#persist(write);
     this.writes = [];
@@ -155,7 +155,8 @@ export class Member {
   }
 
   #apply({ after, through }: { readonly after: Index; readonly through: Index }): void {
-    if (after !== this.applied) throw new Error(`Applies after ${after}, has ${this.applied}`);
+    if (after !== this.applied)
+      throw new Error(`Cannot apply entries after ${after}: the last applied is ${this.applied}`);
     for (const entry of this.raft.entries(after, through)) this.machine.push(entry);
     this.raft.applied(through);
   }

@@ -33,7 +33,10 @@ export class Oracle {
     for (const { context, index } of effects.reads) {
       const floor = this.#floors.get(context)?.index;
       check(floor !== undefined, () => `Read ${context} was answered twice`);
-      check(index >= floor, () => `Read ${context} at ${index}, ${floor} was committed before`);
+      check(
+        index >= floor,
+        () => `Read ${context} is stale: it got index ${index}, but ${floor} was committed`,
+      );
       this.#floors.delete(context);
       this.counts.reads++;
     }
@@ -57,7 +60,10 @@ export class Oracle {
   onLease(member: Member): void {
     const { commit } = member.raft;
     const { index } = this.#committed;
-    check(commit >= index, () => `${member.id} has a lease at ${commit}, ${index} is committed`);
+    check(
+      commit >= index,
+      () => `${member.id} has a lease at commit index ${commit}, but entry ${index} is committed`,
+    );
   }
 
   /** Checks that the votes and entries that a message confirms are durable on the sender. */
@@ -71,16 +77,24 @@ export class Oracle {
     if (hardState.term !== message.term) return;
     switch (message.kind) {
       case 'vote':
-        check(hardState.vote === sender.id, () => `${sender.id} asks before its vote is durable`);
+        check(
+          hardState.vote === sender.id,
+          () => `${sender.id} requests votes before its own vote is durable`,
+        );
         return;
       case 'vote-reply':
         if (!message.granted) return;
-        check(hardState.vote === message.to, () => `${sender.id} grants a vote it may forget`);
+        check(
+          hardState.vote === message.to,
+          () => `${sender.id} grants a vote that is not durable`,
+        );
         return;
       case 'append-reply': {
         const last = mark.index + entries.length;
         if (message.hint !== null || message.index <= last) return;
-        throw new Error(`${sender.id} acknowledges ${message.index}, its disk ends at ${last}`);
+        throw new Error(
+          `${sender.id} acknowledged entry ${message.index} but stored only up to ${last}`,
+        );
       }
       default:
     }
@@ -114,14 +128,20 @@ export class Oracle {
     for (const member of members) {
       if (!member.running) continue;
       for (const peer of member.raft.status().progress) {
-        check(peer.match < peer.next, () => `${member.id} has ${peer.match} >= ${peer.next}`);
+        check(
+          peer.match < peer.next,
+          () => `${member.id} has a peer with match index ${peer.match} >= next index ${peer.next}`,
+        );
       }
     }
   }
 
   #onElected(member: Member, term: Term): void {
     const durable = member.image.hardState.term;
-    check(durable >= term, () => `${member.id} leads term ${term}, its disk knows ${durable}`);
+    check(
+      durable >= term,
+      () => `${member.id} leads term ${term}, but its stored term is ${durable}`,
+    );
     const other = this.#leaders.get(term) ?? member.id;
     check(other === member.id, () => `Election Safety: ${other}, ${member.id} lead term ${term}`);
     this.#leaders.set(term, member.id);
@@ -132,7 +152,7 @@ export class Oracle {
     const held = member.raft.term(index);
     check(
       held === committedTerm || index < member.raft.status().first,
-      () => `Leader Completeness: ${member.id} leads term ${term} without ${index}`,
+      () => `Leader Completeness: ${member.id} leads term ${term} without entry ${index}`,
     );
   }
 
@@ -145,7 +165,7 @@ export class Oracle {
       else {
         check(
           equalBytes(known.data, data) && known.before === before,
-          () => `Log Matching: ${member.id} has another entry ${index} of term ${term}`,
+          () => `Log Matching: ${member.id} has a conflicting entry ${index} of term ${term}`,
         );
       }
     }
@@ -161,12 +181,15 @@ export class Oracle {
       else {
         check(
           known.term === entry.term && equalBytes(known.data, entry.data),
-          () => `State Machine Safety: ${member.id} applies another entry ${entry.index}`,
+          () => `State Machine Safety: ${member.id} applies a conflicting entry ${entry.index}`,
         );
       }
     }
     const { commit, durable } = member.raft.status();
-    check(through <= commit && through <= durable, () => `${member.id} applies too early`);
+    check(
+      through <= commit && through <= durable,
+      () => `${member.id} applies entries before they are committed and durable`,
+    );
   }
 
   #onCommit(member: Member): void {

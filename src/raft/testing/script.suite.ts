@@ -21,7 +21,7 @@ export class Words {
   /** Returns the required positional argument at index `at`. */
   word(at: number): string {
     const word = this.plain[at];
-    if (word === undefined) throw new Error(`${this.command} needs ${at + 1} words`);
+    if (word === undefined) throw new Error(`${this.command} needs ${at + 1} arguments`);
     return word;
   }
 

@@ -344,13 +344,13 @@ export class World {
 
   #someone(): Member {
     const member = this.members[this.#below(this.members.length)];
-    assert(member !== undefined, () => 'There is nobody');
+    assert(member !== undefined, () => 'There is no node to choose from');
     return member;
   }
 
   #member(id: NodeId): Member {
     const member = this.members.find((candidate) => candidate.id === id);
-    assert(member !== undefined, () => `There is no ${id}`);
+    assert(member !== undefined, () => `There is no node ${id}`);
     return member;
   }
 

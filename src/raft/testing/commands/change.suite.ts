@@ -2,7 +2,7 @@ import type { ConfigStep } from '../../config.ts';
 import { memberOf } from '../cluster.suite.ts';
 import type { Command } from '../script.suite.ts';
 
-/** `change n1 add-learner=n4 promote=n4,n5 remove=n2`: asks n1 for one change of these steps. */
+/** `change n1 add-learner=n4 promote=n4,n5 remove=n2`: proposes one membership change on n1. */
 export const change: Command = (cluster, words) => {
   const steps = [...words.named].flatMap(([kind, ids]) =>
     ids.split(',').map((id): ConfigStep => {

@@ -1,6 +1,6 @@
 import type { Command } from '../script.suite.ts';
 
-/** `crash n1 [noticed]`: the process dies; the others see its connections close, if noticed. */
+/** `crash n1 [noticed]`: crashes n1. With `noticed`, other nodes see its connections close. */
 export const crash: Command = (cluster, words) => {
   cluster.crash(words.word(0), words.plain[1] === 'noticed');
   return [];

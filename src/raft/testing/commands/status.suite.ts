@@ -1,7 +1,7 @@
 import type { Cluster } from '../cluster.suite.ts';
 import type { Command } from '../script.suite.ts';
 
-/** `status [n1 …]`: a line per node, and per peer of a leader. */
+/** `status [n1 …]`: prints each node's status and, for a leader, the progress of its peers. */
 export const status: Command = (cluster, words) => {
   const ids = words.plain.length > 0 ? words.plain : [...cluster.members.keys()];
   return ids.flatMap((id) => statusOf(cluster, id));
