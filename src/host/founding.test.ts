@@ -16,8 +16,8 @@ test('foundersOf() is empty for a node that joins', () => {
 
 test('foundersOf() refuses fewer founders than are listed, and more, and names them', () => {
   const join = ['a:1', 'b:1', 'c:1', 'd:1'];
-  const refused = { code: 'configuration', message: /name 4 \(a:1, b:1, c:1, d:1\)/ };
+  const refused = { code: 'configuration', message: /is 4 \(a:1, b:1, c:1, d:1\)/ };
   assert.throws(() => foundersOf({ self: 'a:1', join, expect: 2 }), refused);
   assert.throws(() => foundersOf({ self: 'a:1', join, expect: 5 }), refused);
-  assert.throws(() => foundersOf({ self: 'x:1', join, expect: 4 }), /name 5/);
+  assert.throws(() => foundersOf({ self: 'x:1', join, expect: 4 }), /is 5 /);
 });

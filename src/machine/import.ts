@@ -79,7 +79,10 @@ class PlainPages implements BaseFile {
       throw refused('it is not a SQLite database, or it is encrypted');
     }
     const pageBytes = header.readUInt16BE(PAGE_SIZE_AT);
-    if (pageBytes !== PAGE_BYTES || header[RESERVED_AT] !== 0) {
+    if (header[RESERVED_AT] !== 0) {
+      throw refused('its pages have reserved bytes, as with encryption: load a SQL dump instead');
+    }
+    if (pageBytes !== PAGE_BYTES) {
       throw refused(
         `its page size is ${pageBytes === 1 ? 65_536 : pageBytes} bytes, but must be ` +
           `${PAGE_BYTES}: change it with "sqlite3 FILE 'PRAGMA journal_mode=DELETE; PRAGMA ` +

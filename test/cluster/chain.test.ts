@@ -128,7 +128,13 @@ describe('a database on a chain', () => {
       code: 'unavailable',
     });
     assert.deepEqual(await rows(database, COUNT), [[1]]);
-    await Promise.all([execute(database, ['DELETE FROM t']), cluster.open(2)]);
+    // A write with a key waits for its whole timeout.
+    const key = { client: 'test', number: 1, received: 0, since: 0, digest: '' };
+    const work = workOf([['DELETE FROM t']], false);
+    await Promise.all([
+      database.execute({ work, key, timeoutMs: 3 * MS, forward: true }),
+      cluster.open(2),
+    ]);
     await assertEqual(database, 2);
   });
 

@@ -67,7 +67,7 @@ test('refusals: bootstrapExpect must match the join list, on the first start onl
   const join = [0, 1, 2].map((at) => cluster.peerAddress(at));
   await assert.rejects(
     cluster.open(3, { join: [...join, cluster.peerAddress(3)], bootstrapExpect: 2 }),
-    (error: QuorliteError) => error.code === 'configuration' && /name 4 /.test(error.message),
+    (error: QuorliteError) => error.code === 'configuration' && /is 4 /.test(error.message),
   );
   await cluster.stop(0);
   await cluster.open(0, { join, bootstrapExpect: 2 });

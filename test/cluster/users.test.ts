@@ -359,7 +359,10 @@ test('quorlite user: invalid changes are rejected and have no effect', async () 
   assert.match(await user('add root --allow all'), /^1 .*: standard input is empty/);
   assert.match(await user('add root --allow all', 'r:t\r\n'), /^0 root logs in with a password\n/);
   assert.match(await user('list'), /^1 .*needs the users permission/);
-  assert.match(await user('list --user root'), /^1 .*password of root without a terminal: write/);
+  assert.match(
+    await user('list --user root'),
+    /^1 .*password of root without a terminal: .*--user/,
+  );
   const root = '--user root:r:t';
   assert.match(await user(`add root ${root}`, 'other'), /^1 .*the user root already exists/);
   assert.match(await user(`set root --allow none ${root}`), /^1 .*no administrator would remain/);
