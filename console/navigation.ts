@@ -11,7 +11,7 @@ import { Sql } from './pages/sql.tsx';
 import { Users } from './pages/users.tsx';
 import type { PageProps } from './state.ts';
 
-/** A page. One that needs `query` is about the selected database. */
+/** A page of the console. Pages that need the permission `query` show the selected database. */
 export interface Page {
   readonly path: string;
   readonly title: string;

@@ -451,7 +451,7 @@ function unconfirmed({ damaged, isChain }: Replica): QuorliteError {
 function damagedHere(): QuorliteError {
   return new QuorliteError(
     'corrupt',
-    'Cannot read here: the database on the disk of this node is damaged, and it waits for a copy ' +
-      'from another node. Ask another node',
+    'Cannot read here: the local database file is damaged. This node is waiting for a copy ' +
+      'from a peer. Ask another node',
   );
 }

@@ -23,7 +23,7 @@ export interface Found {
    * of all nodes, running or not. A key-value store returns only the last leader.
    */
   readonly addresses: readonly Address[];
-  /** Whether `addresses` includes this node, even if the node advertises a host name. */
+  /** Whether one of `addresses` is this node's. It may differ from the advertised host name. */
   readonly hasSelf: boolean;
 }
 

@@ -57,7 +57,7 @@ test('admit() accepts a member, and a new node that has no cluster yet', () => {
 test('R13: admit() refuses a known id with a re-created data directory and says what to do', () => {
   for (const cluster of [null, 'c1']) {
     const reason = admit(view, { ...hello, incarnation: 'zz', cluster });
-    assert.match(reason ?? '', /^wrong-incarnation: .*n2.*Remove it first/);
+    assert.match(reason ?? '', /^wrong-incarnation: .*n2.*Remove the member/);
   }
 });
 

@@ -40,10 +40,10 @@ export function admit(view: AdmissionView, peer: Hello): string | null {
   }
   if (member !== undefined) {
     return (
-      `wrong-incarnation: Cannot join as ${peer.id}: the cluster knows this id with another data ` +
-      `directory, and this one is new, so its earlier votes and log entries are lost. ` +
-      `Remove it first (DELETE /remove with {"id":"${peer.id}"}), then start it again to join, ` +
-      `or bring its old data directory back`
+      `wrong-incarnation: Cannot join as ${peer.id}: a member with this id used another data ` +
+      `directory. The current directory is new, and lacks that member's votes and log entries. ` +
+      `Remove the member from the cluster (DELETE /remove with {"id":"${peer.id}"}) and start ` +
+      `this node again, or restore the old data directory`
     );
   }
   return null;

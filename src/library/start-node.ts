@@ -217,7 +217,7 @@ function credentialsOf(joinAs: string | null, users: Users): string | null {
   const reason = password === null ? 'no password for this user' : 'only a hash of the password';
   throw new QuorliteError(
     'configuration',
-    `Cannot join as ${joinAs}: the file with users has ${reason}. Specify the ` +
+    `Cannot join as ${joinAs}: the --auth file has ${reason}. Specify the ` +
       'user as name:password',
   );
 }

@@ -61,6 +61,7 @@ export interface LocalSqliteOptions {
  * interrupted, and can continue on a worker thread.
  */
 export class LocalSqlite {
+  readonly #versions: PageVersions;
   readonly #base: TimeLimitedBase;
   readonly #sqlite: SharedSqlite;
   readonly #calendar: () => number;
@@ -80,6 +81,7 @@ export class LocalSqlite {
   #hasUnrecorded = false;
 
   constructor({ versions, base, calendar, now, limits, sqlite }: LocalSqliteOptions) {
+    this.#versions = versions;
     this.#base = base;
     this.#reader = new PageReader(versions.share, versions.readers.add(), base);
     this.#calendar = calendar;
@@ -112,7 +114,8 @@ export class LocalSqlite {
     if (maxBytes !== this.#maxBytes || changes !== this.#records) this.#writing.close();
     this.#maxBytes = maxBytes;
     this.#records = changes;
-    this.#hasUnrecorded ||= !changes;
+    // An earlier write that moved to a worker thread left no changes here.
+    this.#hasUnrecorded = !changes || (this.#hasUnrecorded && this.#versions.hasChanges);
     return this.#run(this.#writing, work, this.#writeLimits, settings);
   }
 

@@ -216,7 +216,7 @@ export function join(...nodes: readonly Recorder[]): void {
 }
 
 /**
- * Registers the tests that every `Transport` must pass with `node:test`.
+ * Defines the conformance tests of a `Transport`. They use `node:test`.
  *
  * @example
  * describeTransport('mine', () => loopbackArena(makeMyTransport));

@@ -19,7 +19,9 @@ async function entriesAfter(database: Database, index: number): Promise<readonly
 test('changes are recorded when enabled, and can be read on every node', async () => {
   await using cluster = await TestCluster.start(1, { trailingBytes: 0 });
   const { database, databases } = cluster.node(0);
-  await execute(database, ['CREATE TABLE t (a)']);
+  // This write moves to a worker thread. That must not keep the next one from being recorded.
+  const many = 'WITH n(a) AS (SELECT 1 UNION ALL SELECT a + 1 FROM n LIMIT 200000)';
+  await execute(database, [`CREATE TABLE t AS ${many} SELECT a FROM n WHERE a < 0`]);
   const off = database.changes({ after: 0, timeoutMs: 0 });
   await assert.rejects(off, { code: 'not-kept', message: /set "changes" to true/ });
   await databases.configure('main', { changes: true }, 5000);

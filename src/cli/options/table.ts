@@ -45,7 +45,7 @@ export interface OptionText {
   readonly short?: string;
 }
 
-/** An option with a default, written as a user would write it. */
+/** Defines an option with a default. The default has the syntax of the command line. */
 export function option<V>(
   type: ValueType<V>,
   settings: OptionText & { readonly default: string },
