@@ -26,6 +26,6 @@ jobs:
         with:
           node-version: 24
           cache: npm
-      - run: sudo apt-get update -qq && sudo apt-get install -y -qq iproute2 iptables libfaketime etcd-server
+      - run: sudo apt-get update -qq && sudo apt-get install -y -qq iproute2 iptables libfaketime etcd-server sqlite3
       - run: .ci/run
       - run: npm run check

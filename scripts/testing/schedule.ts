@@ -15,6 +15,7 @@ const WAITING = /^test\/(cluster|library)\//;
  * The slowest CPU-bound files, longest first. They start early so that none runs alone at the end.
  */
 const LONGEST: readonly string[] = [
+  'test/docs/blocks.test.ts',
   'test/fault/full-disk.test.ts',
   'test/fault/partition.test.ts',
   'test/fault/kill.test.ts',

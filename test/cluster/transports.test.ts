@@ -1,13 +1,11 @@
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempDisposableSync, readFileSync } from 'node:fs';
+import { mkdtempDisposableSync } from 'node:fs';
 import { createServer, request, type Server } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { test } from 'node:test';
-import { promisify } from 'node:util';
 
 import { must } from '../../src/base/assert.ts';
 import { findFreePorts } from '../../src/cli/ports.ts';
@@ -55,22 +53,6 @@ for (const name of TRANSPORT_NAMES) {
     }
   });
 }
-
-// With QUORLITE_TEST_BUILT=1, this test imports the built package from `dist`.
-test('the transport of docs/transports.md passes the published suite', async () => {
-  const blocks = readFileSync('docs/transports.md', 'utf8').matchAll(/```js\n(.*?)```/gs);
-  const program = [...blocks]
-    .map(([, code]) => code)
-    .join('\n')
-    .replaceAll(/quorlite\/transport[/\w]*/g, (name) =>
-      process.env['QUORLITE_TEST_BUILT'] === '1'
-        ? name
-        : import.meta.resolve(name).replace(/dist(\/peer\/.*)\.js$/, 'src$1.ts'),
-    );
-  const flags = ['--input-type=module', '--test-reporter=tap', '-e', program];
-  const { stdout } = await promisify(execFile)(process.execPath, flags, { env: {} });
-  assert.match(stdout, /# pass \d\d\n# fail 0/);
-});
 
 async function write(node: Quorlite, sql: string): Promise<void> {
   for (const name of DATABASES) await node.database(name).execute(sql);

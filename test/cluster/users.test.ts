@@ -319,9 +319,9 @@ test('quorlite user: the commands of docs/security.md do what it says, on all no
   await anonymous.database('shop').execute`CREATE TABLE article (name TEXT)`;
   await anonymous.batch(['CREATE TABLE city (name TEXT)', 'CREATE TABLE secret (word TEXT)']);
   const page = readFileSync('docs/security.md', 'utf8');
-  const [, commands = ''] = /```sh\n(quorlite user .*?)```/s.exec(page) ?? [];
+  const [, commands = ''] = /```sh\n(echo .*?)```/s.exec(page) ?? [];
   const program = `'${process.execPath}' '${MAIN}' "$@" --url ${first}`;
-  const script = `set -e; quorlite() { echo correct-horse | ${program}; }\n${commands}`;
+  const script = `set -e; quorlite() { ${program}; }\n${commands}`;
   const { stdout } = await promisify(execFile)('sh', ['-c', script]);
   const [, token = '', list = ''] = /^(\S{43})\n(.*)/ms.exec(stdout) ?? [];
   assert.equal(

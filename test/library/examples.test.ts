@@ -1,24 +1,18 @@
-/**
- * Runs every `@example` in the comments of the library, and the JavaScript of some pages of docs/,
- * each on a cluster of three.
- */
+/** Runs every `@example` in the comments of the library on a cluster of three. */
 
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, before, mock, test } from 'node:test';
+import { after, before, test } from 'node:test';
 
 import * as client from '../../src/client/index.ts';
 import * as quorlite from '../../src/index.ts';
 import { toLibsql } from '../../src/libsql/index.ts';
 import { LibraryCluster } from './nodes.ts';
 
-const LIBRARY = new URL('../../src/index.ts', import.meta.url).href;
-const readme = readFileSync('README.md', 'utf8');
 const FOLDERS = ['src/api', 'src/libsql', 'src/library', 'src/client'];
-const PAGES = ['docs/security.md'];
 
 /** A token valid on every node. Clients need it once an example has created users. */
 const TOKEN = 'secret';
@@ -61,26 +55,14 @@ after(async () => {
   rmSync(directory, { recursive: true });
 });
 
-const examples = [
-  ...FOLDERS.flatMap((folder) =>
-    readdirSync(folder)
-      .filter((file) => file.endsWith('.ts'))
-      .flatMap((file) => examplesOf(join(folder, file))),
-  ),
-  ...PAGES.flatMap(programsOf),
-];
+const examples = FOLDERS.flatMap((folder) =>
+  readdirSync(folder)
+    .filter((file) => file.endsWith('.ts'))
+    .flatMap((file) => examplesOf(join(folder, file))),
+);
 
 test('examples are found in the sources', () => {
   assert(examples.length > 10, `${examples.length}`);
-});
-
-test('the first program of the README runs', async () => {
-  const [, program = ''] = /```js\n(.*?)```/s.exec(readme) ?? [];
-  const file = join(cluster.root, 'readme.ts');
-  writeFileSync(file, program.replace("'quorlite'", JSON.stringify(LIBRARY)));
-  const written = mock.method(console, 'log', () => {});
-  await import(file);
-  assert.deepEqual(written.mock.calls[0]?.arguments, [[{ id: 1, name: 'Oslo' }]]);
 });
 
 /** Whether an example needs an embedded node, and so cannot run on a remote client. */
@@ -120,14 +102,5 @@ function examplesOf(path: string): Example[] {
   return [...text.matchAll(/^ *\* @example\n((?: *\*(?: .*)?\n)+)/gm)].map((match) => ({
     place: `${path}:${text.slice(0, match.index).split('\n').length}`,
     code: (match[1] ?? '').replaceAll(/^ *\* ?/gm, ''),
-  }));
-}
-
-/** Extracts the JavaScript code blocks from a Markdown file. */
-function programsOf(path: string): Example[] {
-  const text = readFileSync(path, 'utf8');
-  return [...text.matchAll(/```js\n(.*?)```/gs)].map((match) => ({
-    place: `${path}:${text.slice(0, match.index).split('\n').length}`,
-    code: match[1] ?? '',
   }));
 }

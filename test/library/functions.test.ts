@@ -5,13 +5,11 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { after, before, mock, test } from 'node:test';
+import { after, before, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 
 import { open } from '../../src/index.ts';
 import { LibraryCluster } from './nodes.ts';
-
-const LIBRARY = new URL('../../src/index.ts', import.meta.url).href;
 
 const MODULE = `
   export const slug = {
@@ -146,22 +144,4 @@ test('open() fails when the functions module has an invalid export', async () =>
   const opened = open({ directory: join(folder, 'data'), functions: pathToFileURL(file) });
   const message = /^Cannot load functions from \S+wrong\.mjs: export "port": it must be a function/;
   await assert.rejects(opened, { code: 'configuration', message });
-});
-
-test('the example of docs/functions.md runs', async () => {
-  const page = await readFile('docs/functions.md', 'utf8');
-  const [module = '', program = ''] = page.split('```js\n').slice(1);
-  await writeFile(join(folder, 'functions.js'), module.replace(/```.*/s, ''));
-  const file = join(folder, 'program.mjs');
-  await writeFile(
-    file,
-    program.replace(/```.*/s, '').replace("'quorlite'", JSON.stringify(LIBRARY)),
-  );
-  const home = process.cwd();
-  const written = mock.method(console, 'log', () => {});
-  process.chdir(folder);
-  await import(pathToFileURL(file).href);
-  process.chdir(home);
-  const lines = written.mock.calls.map((call) => call.arguments[0] as unknown);
-  assert.deepEqual(lines, [[{ slug: 'hello-world' }], { product: 7.5 }]);
 });

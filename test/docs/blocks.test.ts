@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+
+import { parsePage, readPages } from './pages.ts';
+import { commandsOf, parseCommand } from './parse.ts';
+import { runPage } from './run.ts';
+
+const pages = readPages();
+const fence = (info: string, code: string): string => `~~~${info}\n${code}\n~~~\n`;
+
+test('each block is run or marked, and marked commands are valid', async (context) => {
+  const counts: Record<string, number> = {};
+  for (const { place, kind, language, code } of pages.flatMap(({ blocks }) => blocks)) {
+    assert(kind !== 'untested', `${place} is neither run nor marked: see CONTRIBUTING.md`);
+    const commands = kind === 'marked' && language === 'sh' ? commandsOf(code) : [];
+    for (const command of commands) await parseCommand(command);
+    const name = commands.length > 0 ? 'parsed' : kind;
+    counts[name] = (counts[name] ?? 0) + 1;
+  }
+  for (const { path, prose } of pages) assert(!prose.includes('```'), `${path}: malformed fence`);
+  assert((counts['sh'] ?? 0) > 40);
+  context.diagnostic(JSON.stringify(counts));
+});
+
+test('a wrong example fails', async () => {
+  const run = async (text: string): Promise<void> => runPage(parsePage('a.md', text));
+  await assert.rejects(run(fence('sh', 'false\ntrue')), /a\.md:1\s+Exit code: 1/);
+  await assert.rejects(run(fence('js', 'missing();')), /missing is not defined/);
+  await assert.rejects(run(fence('sh', 'echo 12') + fence('text', '1')), /printed:\n12/);
+  await assert.rejects(run(fence('sh', `echo '{"error":"no"}'`)), /printed/);
+  await assert.rejects(parseCommand(['serve', '--role', 'none']));
+  for (const info of ['', 'text', 'json', 'json file=unused.json'])
+    assert.equal(parsePage('a.md', fence(info, '1')).blocks[0]?.kind, 'untested');
+});
+
+describe('the examples run', { concurrency: 3 }, () => {
+  for (const page of pages.filter(({ blocks }) => blocks.some(({ kind }) => kind !== 'marked')))
+    test(page.path, async () => runPage(page));
+});

@@ -1,0 +1,121 @@
+/** Runs the blocks of a page in order, in one shell and one temporary directory. */
+
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+
+import { ROOT } from '../../scripts/root.ts';
+import { open } from '../../src/index.ts';
+import { isAlive, MAIN } from '../cluster/program.ts';
+import type { Block, Page } from './pages.ts';
+import { findPortRange, replacePorts } from './ports.ts';
+
+const TIMEOUT_MS = 120_000;
+const SEPARATOR = '-- next block --';
+
+/** A page with this link gets the cluster and the table that the linked page creates. */
+const NEEDS_CLUSTER = '[example cluster](getting-started.md';
+const TABLE = `CREATE TABLE city (id INTEGER PRIMARY KEY, name TEXT UNIQUE);
+  INSERT INTO city (name) VALUES ('Oslo'), ('Bergen')`;
+
+/** Rejects if a block fails, or if its output differs from the output that the page shows. */
+export async function runPage(page: Page): Promise<void> {
+  await using stack = new AsyncDisposableStack();
+  const directory = stack.use(mkdtempDisposableSync(join(tmpdir(), 'quorlite-docs-'))).path;
+  const firstPort = await findPortRange();
+  const blocks = page.blocks
+    .filter(({ kind }) => kind !== 'marked')
+    .map((block) => ({ ...block, code: replacePorts(block.code, firstPort) }));
+  if (page.prose.includes(NEEDS_CLUSTER)) await startCluster(stack, directory, firstPort);
+  const steps = stepsOf(blocks);
+  await runScript(steps.map(scriptOf).join('\n'), directory, firstPort);
+  for (const [at, step] of steps.entries()) {
+    const outputs = readFileSync(join(directory, `.out-${at}`), 'utf8').split(SEPARATOR);
+    for (const [part, block] of step.entries()) {
+      const next = blocks[blocks.indexOf(block) + 1];
+      const output = outputs[part] ?? '';
+      const message = `${block.place} printed:\n${output}`;
+      if (next?.kind === 'output') assert(matches(next.code, output), message);
+      // The HTTP API reports the error of a statement with status 200.
+      else assert.doesNotMatch(output, /"error": ?"[^"]/, message);
+    }
+  }
+}
+
+/** Ignores white space. `…` in the shown output matches any text. */
+function matches(shown: string, output: string): boolean {
+  const pattern = shown.replaceAll(/\s/g, '').replaceAll(/[$()*+.?[\\\]^{|}]/g, String.raw`\$&`);
+  return new RegExp(`^${pattern.replaceAll('…', '.*')}$`).test(output.replaceAll(/\s/g, ''));
+}
+
+/** Consecutive JavaScript blocks are one step. Each other block is a step of its own. */
+function stepsOf(blocks: readonly Block[]): readonly (readonly [Block, ...Block[]])[] {
+  const steps: [Block, ...Block[]][] = [];
+  for (const block of blocks.filter(({ kind }) => kind !== 'output')) {
+    const last = steps.at(-1);
+    if (block.kind === 'js' && block.attribute !== 'new' && last?.[0].kind === 'js')
+      last.push(block);
+    else steps.push([block]);
+  }
+  return steps;
+}
+
+function scriptOf(step: readonly [Block, ...Block[]], at: number): string {
+  const [{ kind, attribute, place }] = step;
+  let code = step.map((block) => block.code).join(`console.log('${SEPARATOR}');\n`);
+  const file = kind === 'js' ? `step-${at}.mjs` : attribute.replace('file=', '');
+  if (kind !== 'sh') code = `cat > ${file} <<'END_OF_BLOCK'\n${code}END_OF_BLOCK\n`;
+  if (kind === 'js') code += `node ${file}\n`;
+  return `echo 'Running ${place}' >&2\n{\n${code}} > "$HOME/.out-${at}"`;
+}
+
+async function runScript(script: string, directory: string, firstPort: number): Promise<void> {
+  const launcher = `#!/bin/sh\nexec node '${MAIN}' "$@"\n`;
+  writeFileSync(join(directory, 'quorlite'), launcher, { mode: 0o755 });
+  writeFileSync(join(directory, '.curlrc'), 'fail\nsilent\nshow-error\n');
+  // The pipe on descriptor 3 closes if the test process dies. The shell then kills its own group.
+  const watchdog = '( (read -r <&3 || kill -9 0) & )';
+  const report = `trap 'tail -n 5 "$HOME"/.out-* >&2' EXIT`;
+  const shell = spawn('bash', ['-euo', 'pipefail', '-c', `${watchdog}\n${report}\n${script}`], {
+    cwd: directory,
+    detached: true,
+    timeout: TIMEOUT_MS,
+    stdio: ['ignore', 'ignore', 'pipe', 'pipe'],
+    env: {
+      HOME: directory,
+      PATH: [directory, dirname(process.execPath), process.env['PATH']].join(':'),
+      NODE_OPTIONS: `--import ${import.meta.resolve('./preload.ts')}`,
+      NODE_COMPILE_CACHE: join(ROOT, 'node_modules/.cache/quorlite-docs'),
+      QUORLITE_TEST_BUILT: process.env['QUORLITE_TEST_BUILT'],
+      DOCS_FIRST_PORT: String(firstPort),
+    },
+  });
+  let log = '';
+  shell.stderr?.setEncoding('utf8').on('data', (text: string) => (log += text));
+  shell.once('exit', () => {
+    if (shell.pid !== undefined && isAlive(-shell.pid)) process.kill(-shell.pid, 'SIGKILL');
+  });
+  await once(shell, 'close');
+  const lines = [...new Set(log.slice(log.lastIndexOf('Running ')).split('\n'))];
+  assert(shell.exitCode === 0, `${lines.join('\n')}\nExit code: ${shell.exitCode ?? 'timed out'}`);
+}
+
+async function startCluster(
+  stack: AsyncDisposableStack,
+  root: string,
+  firstPort: number,
+): Promise<void> {
+  const address = (offset: number): string => `127.0.0.1:${firstPort + offset}`;
+  const peers = [1, 3, 5].map(address);
+  const opening = peers.map(async (listen, at) => {
+    const id = `n${at + 1}`;
+    const directory = join(root, 'quorlite-dev', id);
+    const http = { listen: address(2 * at) };
+    return stack.use(await open({ id, directory, listen, peers, http }));
+  });
+  const [db] = await Promise.all(opening);
+  await db?.execute(TABLE);
+}
