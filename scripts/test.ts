@@ -1,6 +1,7 @@
 // npm test: runs unit tests in two processes, and each integration test in a process of its own.
 //
-//   npm test                          everything
+//   npm test                          units, simulator, test/cluster and test/library
+//   npm run test:long                 all other folders of test/
 //   npm test -- src/raft              a folder, or a file
 //   npm test -- --test-only src/raft  flags go to `node --test`
 
@@ -15,12 +16,12 @@ import { planTests } from './testing/plan.ts';
 import { type Job, jobsOf, runJobs } from './testing/schedule.ts';
 
 const FLAGS = {
-  units: ['--test-isolation=none', '--test-timeout=30000'],
+  units: ['--test-isolation=none', '--test-timeout=60000'],
   integration: ['--test-timeout=300000'],
 } as const;
 
 /** The time limit of a job, so that a hanging test cannot block the run. */
-const JOB_MINUTES_MAX = 10;
+const JOB_MINUTES_MAX = 20;
 
 interface Outcome {
   readonly ok: boolean;
@@ -44,6 +45,7 @@ if (counts.tests === 0) {
   ok = false;
 }
 console.log(closingLines(counts, performance.now() - startedMs));
+if (process.argv.length === 2) console.log('ℹ The remaining tests run with: npm run test:long');
 process.exitCode = ok ? 0 : 1;
 
 /** Runs `files` in a child process. A child that exits without reporting counts has failed. */

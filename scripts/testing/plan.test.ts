@@ -11,6 +11,7 @@ const FILES = [
   'src/raft/raft.ts',
   'src/storage/disk.suite.ts',
   'test/cluster/kill.test.ts',
+  'test/fault/power.test.ts',
 ];
 
 const list = (path: string): string[] =>
@@ -30,5 +31,13 @@ test('planTests() keeps to the paths it is given and passes flags on', () => {
     units: [['src/raft/raft.test.ts'], []],
     integration: [],
     flags: ['--test-only'],
+  });
+});
+
+test('planTests() with --long selects the integration tests that npm test leaves out', () => {
+  assert.deepEqual(planTests(['--long'], list), {
+    units: [[], []],
+    integration: ['test/fault/power.test.ts'],
+    flags: [],
   });
 });

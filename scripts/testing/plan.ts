@@ -12,7 +12,10 @@ export interface Plan {
 export const PROCESSES = 2;
 
 /** Folders whose tests `npm test` runs when it is given none. */
-const FOLDERS: readonly string[] = ['src', 'sim', 'scripts', 'test'];
+const FOLDERS: readonly string[] = ['src', 'sim', 'scripts', 'test/cluster', 'test/library'];
+
+/** Selects the tests in all other folders of `test/`. Most of them start many processes. */
+const LONG = '--long';
 
 /**
  * Turns command line arguments into a plan: paths are files or folders, the rest are flags.
@@ -23,9 +26,10 @@ export function planTests(
   args: readonly string[],
   list: (path: string) => readonly string[],
 ): Plan {
-  const flags = args.filter((arg) => arg.startsWith('-'));
+  const flags = args.filter((arg) => arg.startsWith('-') && arg !== LONG);
   const paths = args.filter((arg) => !arg.startsWith('-')).map(tidyPath);
-  const files = (paths.length === 0 ? FOLDERS : paths).flatMap((path) => list(path));
+  const named = (paths.length === 0 ? FOLDERS : paths).flatMap((path) => list(path));
+  const files = args.includes(LONG) ? list('test').filter((file) => !named.includes(file)) : named;
   const tests = [...new Set(files)].filter((file) => file.endsWith('.test.ts'));
   const units = tests.filter((file) => !file.startsWith('test/'));
   return {

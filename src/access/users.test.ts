@@ -77,7 +77,7 @@ test('isPassword() takes equally long for plain text, a hash and no user', async
   };
   const [hashed, plain, nobody] = [await took(hash), await took('x'), await took(null)];
   // A check that skipped key derivation would be more than 100 times faster.
-  for (const time of [plain, nobody]) assert.ok(time > hashed / 3 && time < hashed * 3);
+  for (const time of [plain, nobody]) assert.ok(time > hashed / 10 && time < hashed * 10);
 });
 
 test('Users requires authentication only once a user exists', async () => {

@@ -195,7 +195,7 @@ test('run() returns an error in place of results that are too large', () => {
     const said = ['SELECT 1 AS a', `${count('1000')} SELECT n FROM c`, insert, 'SELECT 2 AS a'];
     const [first, read, write, last] = client.run(said, { rows: true, ...limit });
     assert.deepEqual(first, { columns: ['a'], types: ['integer'], values: [[1]] });
-    assert.match(JSON.stringify(read), /result too large: more than \d+ rows or \d+ bytes; ask/);
+    assert.match(JSON.stringify(read), /result too large: more than \d+ rows or \d+ bytes; fetch/);
     assert.match(JSON.stringify(write), /result too large/);
     assert.deepEqual(last, { columns: ['a'], types: ['integer'], values: [[2]] });
     assert.deepEqual(client.rows('SELECT a FROM t'), []);

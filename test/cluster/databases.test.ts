@@ -99,7 +99,7 @@ test('databases: invalid names are rejected with a helpful message', async () =>
   await assert.rejects(databases.create('taken', 5000), { code: 'name-taken' });
   await assert.rejects(databases.create('main', 5000), { code: 'name-taken' });
   for (const name of ['', '..', '.hidden', '-x', 'a/b', 'a b', 'x'.repeat(65), '\0']) {
-    const error = { code: 'invalid-request', message: /a name has 1 to 64 letters/ };
+    const error = { code: 'invalid-request', message: /a name has 1 to 64 characters/ };
     await assert.rejects(databases.create(name, 5000), error, name);
   }
   await assert.rejects(databases.drop('main', 5000), { code: 'invalid-request' });

@@ -70,7 +70,7 @@ const CALLS: Readonly<Record<string, (db: Quorlite, folder: string) => Promise<v
     await assert.rejects(db.databases.drop('new'), unknown);
     await assert.rejects(db.databases.create('copy'), { code: 'name-taken' });
     await assert.rejects(db.databases.rename('copy', 'a/b'), { code: 'invalid-request' });
-    await assert.rejects(db.databases.create('..'), { message: /a name has 1 to 64 letters/ });
+    await assert.rejects(db.databases.create('..'), { message: /a name has 1 to 64 characters/ });
   },
   'settings apply to one database, and its copies inherit them': async (db) => {
     await db.databases.create('small');

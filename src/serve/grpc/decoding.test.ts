@@ -17,9 +17,10 @@ const listener = await listenGrpc('127.0.0.1:0', {
   services: resqliteServices(() => Promise.resolve([]), silentLogger),
   interceptors: [limitCalls(limits)],
 });
-const session = connect(`http://${listener.address}`);
+// Opened by the first test: the server closes a connection that is idle while other files run.
+let session: ReturnType<typeof connect> | undefined;
 after(async () => {
-  session.destroy();
+  session?.destroy();
   await listener.stop(0);
 });
 
@@ -32,6 +33,7 @@ function repeated(count: number): Buffer {
 
 async function statusOf(path: string, body: Buffer): Promise<string> {
   const fields = { ':method': 'POST', ':path': path, 'content-type': 'application/grpc' };
+  session ??= connect(`http://${listener.address}`);
   const stream = session.request(fields).end(body).resume();
   const trailers = once(stream, 'trailers');
   const [first] = (await once(stream, 'response')) as [IncomingHttpHeaders];

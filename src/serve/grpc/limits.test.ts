@@ -19,9 +19,10 @@ const listener = await listenGrpc('127.0.0.1:0', {
   services: resqliteServices(() => Promise.resolve([['x'.repeat(1_000_000)]]), silentLogger),
   interceptors: [limitCalls(limits)],
 });
-const session = connect(`http://${listener.address}`);
+// Opened by the first test: the server closes a connection that is idle while other files run.
+let session: ReturnType<typeof connect> | undefined;
 after(async () => {
-  session.destroy();
+  session?.destroy();
   await listener.stop(0);
 });
 
@@ -30,6 +31,7 @@ const REQUEST = Buffer.from('0000000003120171', 'hex');
 
 function begin(fields: object = {}): ClientHttp2Stream {
   const path = '/proto_raft.Raft/ClientCommand';
+  session ??= connect(`http://${listener.address}`);
   return session.request({
     ':method': 'POST',
     ':path': path,

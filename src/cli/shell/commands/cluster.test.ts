@@ -55,7 +55,7 @@ test('commands that change the cluster send the same requests as rqlite', async 
     'POST /leader?wait {"id":"n2"}',
     'DELETE /remove {"id":"n2"}',
   ]);
-  await assert.rejects(fake.run('.remove'), { message: /name a node/ });
+  await assert.rejects(fake.run('.remove'), { message: /specify a node/ });
   await assert.rejects(fake.run('.snapshot x'), { message: /number of log entries/ });
 });
 
