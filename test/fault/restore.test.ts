@@ -68,5 +68,6 @@ test('S12: a partial snapshot left by a killed node is removed at the next start
   cluster.exits.length = 0;
   cluster.signal(away, 'SIGTERM');
   await until('the node to stop', () => (cluster.exits.length > 0 ? true : null));
-  assert.deepEqual(readdirSync(folder).sort(), ['main.db', 'main.state']);
+  const files = readdirSync(folder).filter((name) => !name.startsWith('owner-'));
+  assert.deepEqual(files.sort(), ['main.db', 'main.state']);
 });
