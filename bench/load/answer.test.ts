@@ -37,8 +37,8 @@ test('AnswerReader.push() parses consecutive responses', () => {
 
 test('AnswerReader.push() rejects malformed responses and trailing bytes', () => {
   const push = (text: string): unknown => new AnswerReader().push(Buffer.from(text));
-  assert.throws(() => push(WITH_LENGTH + 'x'), /1 bytes follow the response/);
-  assert.throws(() => push(IN_CHUNKS + 'x'), /1 bytes follow the response/);
+  assert.throws(() => push(WITH_LENGTH + 'x'), /1 unexpected bytes follow the response/);
+  assert.throws(() => push(IN_CHUNKS + 'x'), /1 unexpected bytes follow the response/);
   assert.throws(() => push('SSH-2.0\r\n\r\n'), /Not an HTTP response/);
   assert.throws(() => push('HTTP/1.1 200 OK\r\n\r\n'), /has no length/);
   assert.throws(

@@ -40,9 +40,8 @@ export class Replies {
 
   /** Removes and returns the replies for the next entry. */
   take(): readonly KeptReply[] {
-    const taken = this.#since;
-    if (taken.length > 0) this.#since = [];
-    return taken;
+    // Always a new array, even an empty one: the entry keeps it, and must not get later replies.
+    return this.#since.splice(0);
   }
 
   /** Stores the replies of a committed entry. */
