@@ -77,7 +77,7 @@ function whatIsMissing({ group, waiting }: Workload): string | null {
     if (watched.damaged) return `${id} is waiting for a snapshot to repair its state`;
     if (watched.core?.recovering === true) return `${id} is still recovering`;
   }
-  const holders = participants.filter(({ replica }) => replica?.isOutside !== true);
+  const holders = participants.filter(({ id }) => config.members.some((one) => one.id === id));
   const difference = differenceOf(holders.map(({ machine }) => machine?.history() ?? null));
   if (difference !== null) return `the changes of entry ${difference} differ between nodes`;
   const stray = participants.find(
