@@ -1,12 +1,15 @@
 import { randomInt } from 'node:crypto';
+import { createSocket, type Socket } from 'node:dgram';
 import { createServer } from 'node:net';
+
+import { QuorliteError } from '../base/errors.ts';
 
 /**
  * This range is below the ephemeral ports (from 32768 on Linux, 49152 elsewhere). While a node is
  * down, any outgoing connection could take its port if it were ephemeral, even the connection of a
  * peer that is trying to reach that port.
  */
-const FREE_PORTS = { low: 12_000, high: 32_000 } as const;
+const FREE_PORTS = { low: 12_000, high: 32_000 };
 const TRIES_MAX = 1000;
 const HOST = '127.0.0.1';
 
@@ -19,12 +22,36 @@ export async function isPortFree(port: number): Promise<boolean> {
   return promise;
 }
 
-/** Finds up to `wanted` distinct free ports on this machine. */
-export async function findFreePorts(wanted: number): Promise<readonly number[]> {
-  const found = new Set<number>();
-  for (let tries = 0; tries < TRIES_MAX && found.size < wanted; tries++) {
-    const port = randomInt(FREE_PORTS.low, FREE_PORTS.high);
-    if (!found.has(port) && (await isPortFree(port))) found.add(port);
+/**
+ * Returns `count` consecutive free TCP ports, from `low` up to but not including `high`. Until this
+ * process exits, no other call returns these ports, not even a call in another process. A server
+ * therefore keeps its port while it starts or restarts.
+ */
+export async function findFreePorts(
+  count: number,
+  { low, high }: { readonly low: number; readonly high: number } = FREE_PORTS,
+): Promise<readonly number[]> {
+  for (let tries = 0; tries < TRIES_MAX; tries++) {
+    const first = randomInt(low, high - count + 1);
+    const ports = Array.from({ length: count }, (_, at) => first + at);
+    const locks = await Promise.all(ports.map(lockPort));
+    // Lock first. isPortFree() binds the port briefly, which could make its owner fail to start.
+    if (!locks.includes(null) && (await Promise.all(ports.map(isPortFree))).every(Boolean))
+      return ports;
+    for (const lock of locks) lock?.close();
   }
-  return [...found];
+  const text = `Cannot find ${count} consecutive free ports between ${low} and ${high}`;
+  throw new QuorliteError('unavailable', text);
+}
+
+/**
+ * Reserves a TCP port by binding the UDP port with the same number. The operating system releases
+ * this lock when the process exits. Returns null if the port is already reserved.
+ */
+async function lockPort(port: number): Promise<Socket | null> {
+  const socket = createSocket('udp4').unref();
+  const { promise, resolve } = Promise.withResolvers<Socket | null>();
+  socket.once('error', () => socket.close(() => resolve(null)));
+  socket.bind({ address: HOST, port, exclusive: true }, () => resolve(socket));
+  return promise;
 }

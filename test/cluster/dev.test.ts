@@ -5,7 +5,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 
-import { isPortFree } from '../../src/cli/ports.ts';
 import { findFreePorts } from '../../src/cli/ports.ts';
 import { until } from './nodes.ts';
 import { isAlive, Program, runProgram } from './program.ts';
@@ -18,20 +17,11 @@ async function temporary(t: TestContext): Promise<string> {
   return directory;
 }
 
-/** Finds `length` consecutive free ports and returns the first. */
-async function freePortRange(length: number): Promise<number> {
-  for (;;) {
-    const [first = 0] = await findFreePorts(1);
-    const free = await Promise.all(Array.from({ length }, (_, at) => isPortFree(first + at)));
-    if (!free.includes(false)) return first;
-  }
-}
-
 async function startDev(
   directory: string,
   more: readonly string[] = [],
 ): Promise<{ readonly dev: Program; readonly base: number }> {
-  const base = await freePortRange(2 * NODES);
+  const [base = 0] = await findFreePorts(2 * NODES);
   const dev = new Program(['dev', '--data', directory, '--http-base', String(base), ...more]);
   return { dev, base };
 }
@@ -80,7 +70,7 @@ test('killing quorlite dev also stops its nodes', async (t) => {
 });
 
 test('dev starts nothing when a port is in use', async (t) => {
-  const base = await freePortRange(2 * NODES);
+  const [base = 0] = await findFreePorts(2 * NODES);
   const server = createServer();
   const listening = Promise.withResolvers<void>();
   server.listen({ host: '127.0.0.1', port: base + 3 }, listening.resolve);

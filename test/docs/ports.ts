@@ -1,4 +1,4 @@
-import { findFreePorts, isPortFree } from '../../src/cli/ports.ts';
+import { findFreePorts } from '../../src/cli/ports.ts';
 
 /** The ports that examples may use. `quorlite dev` needs the first six to stay consecutive. */
 const PORTS: readonly number[] = [
@@ -6,15 +6,11 @@ const PORTS: readonly number[] = [
   7001, 7002, 7003, 7004, 8161, 8162, 50_051, 50_052, 50_053,
 ];
 const PORT = new RegExp(String.raw`\b(?:${PORTS.join('|')})\b`, 'g');
-const taken: number[] = [];
 
 /** Returns the start of a range of free ports that no other page has. */
 export async function findPortRange(): Promise<number> {
-  const [first = 0] = await findFreePorts(1);
-  if (taken.some((other) => Math.abs(other - first) < PORTS.length)) return findPortRange();
-  taken.push(first);
-  const free = await Promise.all(PORTS.map(async (_, at) => isPortFree(first + at)));
-  return free.every(Boolean) ? first : findPortRange();
+  const [first = 0] = await findFreePorts(PORTS.length);
+  return first;
 }
 
 /** Replaces the ports in a text by those of the range that starts at `first`. */

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 
-import { findFreePorts, isPortFree } from '../../src/cli/ports.ts';
+import { findFreePorts } from '../../src/cli/ports.ts';
 import { until } from '../cluster/nodes.ts';
 import { PACKAGES, skip } from '../compat/clients.ts';
 
@@ -31,11 +31,8 @@ async function runCounter(t: TestContext, name: string): Promise<void> {
     .replace("'quorlite'", `'${SOURCE}index.ts'`)
     .replace("'quorlite/libsql'", `'${SOURCE}libsql/index.ts'`);
   await writeFile(file, text);
-  const base = await until('free ports', async () => {
-    const [found = 0] = await findFreePorts(1);
-    const all = [1, 2, 3, 11, 12, 13].map((number) => isPortFree(found + number));
-    return (await Promise.all(all)).every(Boolean) ? found : null;
-  });
+  // The examples listen on ports from `base + 1` to `base + 13`.
+  const [base = 0] = await findFreePorts(14);
   const processes = [1, 2, 3].map((number) => {
     const args = [file, String(number), String(base)];
     const child = spawn(process.execPath, args, { cwd: directory, stdio: 'inherit' });
