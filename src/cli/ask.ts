@@ -1,12 +1,12 @@
 /**
- * Direct requests to one node's HTTP API. Callers want this node's own view, so these functions
- * neither look for the leader nor retry.
+ * Direct requests to one node's HTTP API. Callers want to know what that particular node sees, so
+ * these functions do not look for the leader and do not retry.
  */
 import type { ChainView } from '../base/chain-policy.ts';
 import type { NodeId } from '../base/ids.ts';
 
 /** The target node and timeout of a request. */
-export interface Question {
+export interface NodeTarget {
   readonly url: string;
   readonly timeoutMs: number;
 }
@@ -19,12 +19,12 @@ type Json = null | boolean | number | string | readonly Json[] | { readonly [key
  * @throws {Error} when the node does not respond, or responds with an error
  */
 export async function readRows(
-  question: Question,
+  target: NodeTarget,
   level: 'none' | 'linearizable',
   statements: readonly string[],
 ): Promise<readonly (readonly (readonly number[])[])[]> {
-  const parameters = `level=${level}&transaction&timeout=${question.timeoutMs}ms`;
-  const answer = await ask(question, `/db/query?${parameters}`, JSON.stringify(statements));
+  const parameters = `level=${level}&transaction&timeout=${target.timeoutMs}ms`;
+  const answer = await ask(target, `/db/query?${parameters}`, JSON.stringify(statements));
   const problem = member(answer, 'error');
   if (typeof problem === 'string') throw new Error(problem);
   return items(member(answer, 'results')).map((result) => {
@@ -34,10 +34,10 @@ export async function readRows(
   });
 }
 
-/** The id of the leader as this node sees it; null when it knows none or does not answer. */
-export async function leaderOf(question: Question): Promise<NodeId | null> {
+/** Asks a node for the leader's id. Returns null if the node knows no leader or does not answer. */
+export async function leaderOf(target: NodeTarget): Promise<NodeId | null> {
   try {
-    const id = member(await ask(question, '/leader', null), 'id');
+    const id = member(await ask(target, '/leader', null), 'id');
     return typeof id === 'string' ? id : null;
   } catch {
     // The node is down or has no leader. The caller tries another node, or retries later.
@@ -45,39 +45,42 @@ export async function leaderOf(question: Question): Promise<NodeId | null> {
   }
 }
 
-/** Returns this node's view of the chain of database `main`; null if it is unavailable. */
-export async function chainOf(question: Question): Promise<ChainView | null> {
+/**
+ * Asks a node for the replication chain of the database `main`. Returns null if the database is not
+ * replicated as a chain, or if the request fails.
+ */
+export async function chainOf(target: NodeTarget): Promise<ChainView | null> {
   try {
-    const all = items(member(await ask(question, '/databases', null), 'databases'));
+    const all = items(member(await ask(target, '/databases', null), 'databases'));
     const main = all.find((one) => member(one, 'name') === 'main');
     return (member(main, 'chain') ?? null) as ChainView | null;
   } catch {
-    // The node is down, or the catalog has no leader: the caller asks again.
+    // The node is down, or the cluster has no leader. The caller retries later.
     return null;
   }
 }
 
 /** Whether this node can serve requests and has applied all committed entries. */
-export async function isReady(question: Question): Promise<boolean> {
+export async function isReady(target: NodeTarget): Promise<boolean> {
   try {
-    const timeout = `timeout=${question.timeoutMs}ms`;
-    const response = await fetch(`${question.url}/readyz?sync&${timeout}`, {
-      signal: AbortSignal.timeout(question.timeoutMs),
+    const timeout = `timeout=${target.timeoutMs}ms`;
+    const response = await fetch(`${target.url}/readyz?sync&${timeout}`, {
+      signal: AbortSignal.timeout(target.timeoutMs),
     });
     await response.text();
     return response.ok;
   } catch {
-    // Not listening yet: not ready.
+    // The node is not listening yet, or did not answer in time.
     return false;
   }
 }
 
-async function ask(question: Question, path: string, body: string | null): Promise<Json> {
-  const response = await fetch(question.url + path, {
+async function ask(target: NodeTarget, path: string, body: string | null): Promise<Json> {
+  const response = await fetch(target.url + path, {
     method: body === null ? 'GET' : 'POST',
     headers: { 'content-type': 'application/json' },
     body,
-    signal: AbortSignal.timeout(question.timeoutMs),
+    signal: AbortSignal.timeout(target.timeoutMs),
   });
   const text = await response.text();
   if (!response.ok) throw new Error(`${response.status} ${text.trim()}`);

@@ -10,7 +10,7 @@ import {
   type OptionTable,
 } from './options/table.ts';
 
-/** An argument as help shows it, such as `[url]`, and its explanation. */
+/** A positional argument: its name in the help, such as `[url]`, and its description. */
 export interface Argument {
   readonly name: string;
   readonly about: string;
@@ -29,7 +29,7 @@ export interface CommandSpec<V> {
   readonly options: OptionTable<V>;
   /** Prefix of the command's environment variables, such as `QUORLITE_DEV_`. */
   readonly envPrefix: string;
-  /** @returns the exit code */
+  /** Runs the command, and resolves with the exit code. */
   readonly run: (options: V, argument: string | null, second: string | null) => Promise<number>;
 }
 

@@ -76,7 +76,7 @@ function addServers(program: Command, onExit: (code: number) => void): void {
     program,
     {
       name: 'demo',
-      summary: 'Kill nodes of a cluster while clients write, and count what was lost.',
+      summary: 'Kill nodes while clients write, and check that no write is lost.',
       notes:
         'Starts its own cluster on free ports, kills only those nodes, and exits with 1 if\n' +
         'an acknowledged write is missing or duplicated, or if the nodes differ at the end.\n',
@@ -91,11 +91,11 @@ function addServers(program: Command, onExit: (code: number) => void): void {
     program,
     {
       name: 'recover',
-      summary: 'Create a single-node cluster after a majority is permanently lost.',
+      summary: 'Rebuild a cluster from one node after most nodes are lost for good.',
       notes:
         'The node must be stopped. Shows the state of its logs, and changes nothing until you\n' +
         'confirm. Check every surviving node, and recover only the one with the newest\n' +
-        'log; the others join it with empty data directories.\n',
+        'log. The other nodes then join it with empty data directories.\n',
       argument: null,
       options: recoverOptions,
       envPrefix: 'QUORLITE_RECOVER_',
@@ -180,9 +180,9 @@ function addObservers(program: Command, onExit: (code: number) => void): void {
     program,
     {
       name: 'verify',
-      summary: 'Compare the state of all nodes at one index of the log.',
+      summary: 'Check that all nodes have the same data at the same log index.',
       notes:
-        'Compares digests of everything the nodes have applied, which is fast; --full reads\n' +
+        'Compares hashes of the changes that each node has applied, which is fast. --full reads\n' +
         'the databases as well. Exits with 1 when a node differs or cannot answer.\n',
       argument: URL_ARGUMENT,
       options: verifyOptions,

@@ -10,7 +10,7 @@ import { askPassword } from './password.ts';
 /** The node to connect to when no URL is given. */
 const DEFAULT_ADDRESS = '127.0.0.1:4001';
 
-/** Time within which a running node responds, or at least accepts the connection. */
+/** Timeout for the initial check that a node is reachable. */
 const REACH_MS = 2000;
 
 /** The nodes to connect to, and the credentials to use. */
@@ -69,7 +69,7 @@ function readText(file: string | null): string | undefined {
   }
 }
 
-/** @throws if the node is unreachable, or the TLS handshake fails */
+/** Checks that a node is reachable. Throws if the connection or the TLS handshake fails. */
 async function reach(port: HttpPort, node: string): Promise<void> {
   const outcome = await port.ask(node, '/readyz?noleader', REACH_MS);
   // A node that accepts the connection counts as reachable, even if it responds slowly.

@@ -18,7 +18,7 @@ export interface LocalCluster extends AsyncDisposable {
 /** Settings for `makeLocalCluster`. */
 export interface LocalClusterSettings {
   readonly nodes: number;
-  /** The data directory. If null, a temporary one is created, and removed on disposal. */
+  /** The data directory. If null, a temporary directory is used and deleted afterwards. */
   readonly directory: string | null;
   /** Additional command-line arguments for every node. */
   readonly args: readonly string[];

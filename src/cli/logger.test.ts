@@ -4,7 +4,7 @@ import { stripVTControlCharacters } from 'node:util';
 
 import { createLogger, prettyLine } from './logger.ts';
 
-test('createLogger() has no function for levels that are off', () => {
+test('createLogger() leaves the methods of disabled levels undefined', () => {
   const logger = createLogger({ level: 'warn', format: 'json' });
   assert.equal(logger.debug, undefined);
   assert.equal(logger.info, undefined);
@@ -13,7 +13,7 @@ test('createLogger() has no function for levels that are off', () => {
   assert.equal(createLogger({ level: 'off', format: 'pretty' }).error, undefined);
 });
 
-test('prettyLine() is one line with the fields after the message', () => {
+test('prettyLine() returns one line with the fields after the message', () => {
   const line = prettyLine('warn', 'Disk is slow', {
     ms: 12,
     path: '/a b',

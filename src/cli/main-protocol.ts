@@ -7,7 +7,7 @@ const CONVERSION_MS = 60_000;
 /**
  * Switches the database `main` of a local cluster to the given replication protocol, if needed.
  *
- * @throws {QuorliteError} when it cannot be converted
+ * @throws {QuorliteError} if the protocol cannot be changed
  */
 export async function setMainProtocol(urls: readonly string[], protocol: Protocol): Promise<void> {
   await using db = connect({ nodes: urls, timeoutMs: CONVERSION_MS });

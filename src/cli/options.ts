@@ -174,7 +174,7 @@ export const verifyOptions: OptionTable<VerifyOptions> = {
     default: 'false',
   }),
   timeout: option(duration({ min: '100ms', max: '1h' }), {
-    about: 'how long to wait for the nodes',
+    about: 'how long to wait for the nodes to report their hashes',
     default: '30s',
   }),
   ...accessOptions,
@@ -185,7 +185,7 @@ export const backupOptions: OptionTable<BackupOptions> = {
   url,
   db,
   format: option(oneOf(BACKUP_FORMATS), {
-    about: 'binary: SQLite file in WAL mode; delete: in DELETE journal mode; sql: SQL dump',
+    about: 'binary: SQLite file in WAL mode; delete: SQLite file in DELETE mode; sql: SQL dump',
     default: 'binary',
   }),
   vacuum: option(flag(), { about: 'leave unused space out of the file', default: 'false' }),
@@ -205,14 +205,14 @@ export const loadOptions: OptionTable<LoadOptions> = {
   ...accessOptions,
 };
 
-/** Option definitions for most commands of `database`. */
+/** Option definitions for commands that only need the cluster's URL and credentials. */
 export const clusterOptions: OptionTable<ClusterOptions> = { url, ...accessOptions };
 
 /** Option definitions for `tail`. */
 export const tailOptions: OptionTable<TailOptions> = {
   db,
   since: optional(text('id'), {
-    about: 'start after the transaction with this "id" (default: print only new transactions)',
+    about: 'resume after this transaction id from earlier output (default: only new changes)',
   }),
   tables: option(textList('table'), { about: 'print only changes to these tables', default: '' }),
   ...accessOptions,

@@ -19,8 +19,9 @@ export async function askPassword(user: string): Promise<string> {
 }
 
 /**
- * Reads a new password for `user`. Prompts twice on a terminal; otherwise reads standard input and
- * drops the final newline. A command-line argument would be visible to other local users.
+ * Reads a new password for `user`. On a terminal, prompts twice. Otherwise reads standard input and
+ * drops the final newline. The password is not accepted as a command-line argument, because other
+ * local users could see it in the process list.
  *
  * @throws {QuorliteError} `configuration` when the password is empty or the two entries differ
  */

@@ -12,7 +12,7 @@ import { fileURLToPath } from 'node:url';
 
 import type { Address, NodeId } from '../base/ids.ts';
 
-/** One node to run. */
+/** The settings with which one node process is started. */
 export interface NodeSpec {
   readonly id: NodeId;
   readonly directory: string;
@@ -54,10 +54,13 @@ export const SUPERVISED_VARIABLE = 'QUORLITE_SUPERVISED';
 
 const HOST = '127.0.0.1';
 const LAST_LINES_MAX = 10;
-/** The compile cache, next to the data directories. It halves the startup time of a node. */
+/** Directory for Node.js's compile cache, which halves the startup time of a node. */
 const CODE_CACHE = '.code-cache';
 
-/** The nodes of a cluster on this machine: n1, n2, … in folders of `directory`. */
+/**
+ * Returns the settings for the nodes of a local cluster. The nodes are named n1, n2 and so on, and
+ * each stores its data in its own subdirectory of `directory`.
+ */
 export function localCluster(settings: {
   readonly directory: string;
   /** Two ports per node: the HTTP port, then the peer port. */
@@ -94,7 +97,7 @@ export function nodeCommand(spec: NodeSpec): readonly string[] {
   ];
 }
 
-/** One node, running or not; it can be started again after it ended. */
+/** Controls the child process of one node. The node can be restarted after it has exited. */
 export class NodeProcess {
   readonly spec: NodeSpec;
   readonly #events: NodeEvents;
@@ -116,12 +119,15 @@ export class NodeProcess {
     return this.#child?.pid ?? null;
   }
 
-  /** `http://host:port`. */
+  /** The base URL of the node's HTTP API. */
   get url(): string {
     return `http://${this.spec.http}`;
   }
 
-  /** Starts the process unless it is running. `started` and `exited` then refer to the new one. */
+  /**
+   * Starts the node unless it is already running. Later calls to `started()` and `exited()` wait
+   * for the new process.
+   */
   start(): void {
     if (this.#child !== null) return;
     const words = [...this.spec.prefix, process.execPath, ...nodeCommand(this.spec)];
@@ -144,7 +150,7 @@ export class NodeProcess {
     this.#exited = exited.promise;
     child.on('message', () => listening.resolve());
     child.on('error', (error) => lastLines.push(error.message));
-    // `close` fires after all output has been read. A failed spawn is reported through `error`.
+    // Use `close` instead of `exit`, because `close` fires only after all output has been read.
     child.once('close', (code, signal) => {
       this.#child = null;
       const exit = { id: this.spec.id, code, signal, lastLines };

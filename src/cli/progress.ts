@@ -70,7 +70,7 @@ export class Progress {
     }
   }
 
-  /** The number of bytes that `count` has seen, formatted in megabytes. */
+  /** The amount of data transferred so far, as text such as `1.5 MB`. */
   get counted(): string {
     return `${(this.#bytes / 1e6).toFixed(1)} MB`;
   }

@@ -52,7 +52,7 @@ export function makeProgram(onExit: (code: number) => void): Command {
       getErrHelpWidth: () => width(process.stderr),
       outputError: (text, write) => write(usageError(text)),
     })
-    .addHelpText('after', '\nStart with `quorlite dev`: three nodes on this machine.');
+    .addHelpText('after', '\nTo get started, run `quorlite dev` for a local three-node cluster.');
   addCommands(program, onExit);
   return program;
 }

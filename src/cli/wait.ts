@@ -1,4 +1,4 @@
-/** Waits; ends early, without an error, when `signal` fires. */
+/** Waits for `timeMs`. Resolves early, without an error, if `signal` is aborted. */
 export async function pause(timeMs: number, signal: AbortSignal): Promise<void> {
   if (signal.aborted) return;
   const { promise, resolve } = Promise.withResolvers<void>();

@@ -52,7 +52,7 @@ test('the shell in a terminal: lines, completion, history and .quit', { skip }, 
   const screen = await terminal.shows(`${table}quorlite> select name from city;`);
   assert.equal(
     screen,
-    `Connected to ${url}. End statements with ; or see .help\n` +
+    `Connected to ${url}. End statements with ";". Type .help for help.\n` +
       'quorlite> select name\n     ...> from city;\n' +
       `${table}quorlite> select name from city;`,
   );

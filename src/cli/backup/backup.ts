@@ -7,7 +7,8 @@ import { save } from './save.ts';
 /** `quorlite backup`: resolves with exit code 0 when the backup is complete. */
 export async function backup(options: BackupOptions, file: string | null): Promise<number> {
   if (file === null && process.stdout.isTTY) {
-    const text = 'Cannot write the database to a terminal: name a file, or - for standard output';
+    const text =
+      'Cannot write the database to a terminal: name a file, or use - for standard output';
     throw new QuorliteError('configuration', text);
   }
   await using port = await connectTo(options, options.db);

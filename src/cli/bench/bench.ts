@@ -21,7 +21,8 @@ export async function bench(options: BenchOptions, url: string | null): Promise<
   const name = `bench-${randomBytes(6).toString('hex')}`;
   return await interruptible(async (signal) => {
     console.error(`Running the benchmark in the temporary database ${name}`);
-    // Ctrl-C must not cancel this request, or the database could be created after the cleanup.
+    // Ctrl-C must not cancel this request. The cluster might still execute a cancelled request, and
+    // create the database after we have tried to drop it.
     await databases.create(name, { protocol }).catch(async (error: unknown) => {
       if (!(error instanceof QuorliteError && REFUSALS.has(error.code)))
         await drop(databases, name);

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { addCommand, type Argument } from '../command.ts';
 import { benchOptions } from './options.ts';
 
-/** Adds `quorlite bench`; `argument` describes its URL. */
+/** Adds `quorlite bench`. `argument` holds the help text for the command's URL argument. */
 export function addBenchCommand(
   program: Command,
   argument: Argument,

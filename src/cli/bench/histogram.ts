@@ -1,9 +1,12 @@
 /**
- * Latencies in buckets whose width grows with the value, as in HdrHistogram: recording is a few
- * integer operations and no allocation, and a percentile is off by less than 1.6 %.
+ * A latency histogram whose buckets get wider as the values grow, as in HdrHistogram. Recording a
+ * value takes a few integer operations and allocates nothing. Percentiles are accurate to 1.6 %.
  */
 
-/** Values are stored in units of 0.1 us. Whole microseconds would be 5 % of a 20 us latency. */
+/**
+ * Latencies are stored in units of 0.1 microseconds. Whole microseconds would be too coarse,
+ * because the fastest requests take only about 20.
+ */
 const UNITS_PER_MS = 10_000;
 const SUB_BUCKET_BITS = 6;
 const SUB_BUCKETS = 1 << SUB_BUCKET_BITS;
@@ -48,7 +51,10 @@ export class Histogram {
   }
 }
 
-/** Small values get one bucket each. Above them, each power of two has `SUB_BUCKETS` buckets. */
+/**
+ * Returns the bucket index for a value. Small values get one bucket each. For larger values, the
+ * range between two powers of two is divided into `SUB_BUCKETS` buckets.
+ */
 function bucketOf(value: number): number {
   if (value < 2 * SUB_BUCKETS) return value;
   const shift = 31 - Math.clz32(value) - SUB_BUCKET_BITS;

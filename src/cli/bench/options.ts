@@ -17,8 +17,11 @@ export const benchOptions: OptionTable<BenchOptions> = {
     about: 'how long each of the five workloads is measured',
     default: '3s',
   }),
-  // The client opens at most 64 connections to a node.
-  clients: option(count({ min: 1, max: 64 }), { about: 'concurrent requests', default: '16' }),
+  // The maximum is 64 because the client library opens at most 64 connections to a node.
+  clients: option(count({ min: 1, max: 64 }), {
+    about: 'number of concurrent requests',
+    default: '16',
+  }),
   protocol: option(oneOf<Protocol>(['raft', 'chain']), {
     about: 'how the temporary database is replicated',
     default: 'raft',

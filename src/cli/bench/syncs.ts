@@ -4,14 +4,20 @@ import path from 'node:path';
 
 import { Histogram } from './histogram.ts';
 
-/** A file system that syncs faster than this is in memory, or ignores syncs. */
+/**
+ * The shortest plausible time for a sync to a real disk. A faster file system either keeps its data
+ * in memory or ignores syncs.
+ */
 export const DISK_MS_MIN = 0.008;
 
 const SYNCS_MAX = 300;
 const MEASURE_MS_MAX = 2000;
 const APPEND_BYTES = 300;
 
-/** Measures small appends, each synced to disk, to a temporary file. Blocks the thread. */
+/**
+ * Measures how long it takes to append a few bytes to a temporary file and sync them to disk.
+ * Blocks the thread while it measures.
+ */
 export function measureSyncs(directory: string): Histogram {
   const file = path.join(directory, `sync-probe-${randomUUID()}`);
   const latencies = new Histogram();

@@ -20,7 +20,7 @@ interface Workload {
   readonly send: (options: CallOptions) => Promise<unknown>;
 }
 
-/** Writes replace rows, so the database stays small however long the run is. */
+/** Number of rows in the benchmark table. Writes only update these rows, so it never grows. */
 const ROWS = 1000;
 const WARM_UP_SHARE = 0.2;
 const SCHEMA = 'CREATE TABLE bench (id INTEGER PRIMARY KEY, value TEXT)';
@@ -58,7 +58,10 @@ function randomId(): number {
   return Math.floor(Math.random() * ROWS);
 }
 
-/** Each client sends its next request when it has the answer to the previous one. */
+/**
+ * Runs one workload for `durationMs`. Each client sends its next request as soon as the previous
+ * one is answered.
+ */
 async function measure(
   { name, clients, send }: Workload,
   durationMs: number,

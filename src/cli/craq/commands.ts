@@ -14,7 +14,7 @@ const COMMANDS: readonly Omit<GoCommandSpec, 'about'>[] = [
     notes: `Flags:
   -a ADDRESS     listen address (default: :1234)
   -p ADDRESS     advertised address (default: same as -a)
-  -c ADDRESS     another coordinator, to run several for one chain
+  -c ADDRESS     an existing coordinator to join, for redundancy
   -f DIRECTORY   data directory (default: craq-coordinator-<port>)
 `,
     run: async (all) => (await import('./processes.ts')).runCoordinator(all),
@@ -44,8 +44,8 @@ const COMMANDS: readonly Omit<GoCommandSpec, 'about'>[] = [
   status   remove NODE
 
 Flags:
-  -c ADDRESS            the coordinator, or a node, for writes (default: :1234)
-  -n ADDRESS            the node for reads (default: :1235)
+  -c ADDRESS            the coordinator or node to send writes to (default: :1234)
+  -n ADDRESS            the node to send reads to (default: :1235)
   -eventual             read any committed version
   -max-staleness-ms N   read a version that was current at most N ms ago
   -max-lag N            read a version that is at most N log entries behind
@@ -54,7 +54,7 @@ Flags:
   },
 ];
 
-/** Adds `craq` and its commands, whose flags are those of go-craq. */
+/** Adds `quorlite craq` and its subcommands, which accept the same flags as go-craq. */
 export function addCraqCommands(program: Command, onExit: (code: number) => void): void {
   const group = addGroup(program, 'craq', 'Run a key-value chain, as go-craq does.');
   for (const spec of COMMANDS) {

@@ -17,7 +17,7 @@ export function addressOf(text: string, host = '127.0.0.1'): string {
   return address;
 }
 
-/** Prints a line as Go's `log` does: to standard error, after the local time. */
+/** Prints a line to standard error, prefixed with the local time, as Go's `log` package does. */
 export function log(text: string): void {
   const local = new Date(Date.now() - new Date().getTimezoneOffset() * 60_000).toISOString();
   console.error(`${local.slice(0, 10).replaceAll('-', '/')} ${local.slice(11, 19)} ${text}`);

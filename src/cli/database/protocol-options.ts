@@ -27,14 +27,16 @@ export const protocolOptions: OptionTable<ProtocolOptions> = {
     about: 'number of nodes in the chain (per zone, if zones are used); 0 means all',
   }),
   chainZones: optional(textList('zone'), {
-    about: 'zones from head to tail; eu:2 takes two nodes from eu',
+    about: 'zones of the chain from head to tail; eu:2 means two nodes in zone eu',
   }),
-  chainZoneCount: optional(number, { about: 'number of zones, if the cluster chooses them' }),
+  chainZoneCount: optional(number, {
+    about: 'number of zones in the chain, if --chain-zones is not set',
+  }),
   chainMinimum: optional(number, {
     about: 'minimum chain length needed to accept writes; 0 means two if possible',
   }),
   chainRestartEpoch: optional(count({ min: 0, max: 2 ** 31 }), {
-    about: 'restart a chain that lost all its members in this epoch; writes may be lost',
+    about: 'to restart a chain that lost all members, give its epoch; writes may be lost',
   }),
 };
 

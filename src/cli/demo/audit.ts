@@ -5,14 +5,17 @@ import { MONEY, MONEY_TOTAL, pageStatement, TOTAL } from './schema.ts';
 const PAGE_ROWS = 10_000;
 const TIMEOUT_MS = 20_000;
 
-/** The result of comparing the final database content with the ledger. */
+/** The result of comparing the final database content with the writes that clients sent. */
 export interface FinalCheck {
   readonly audit: Audit;
-  /** One message per total (write counter, sum of balances) that has the wrong value. */
+  /** Error messages if the write counter or the sum of all account balances is wrong. */
   readonly violations: readonly string[];
 }
 
-/** Reads everything at level linearizable from one node. No write may be under way. */
+/**
+ * Reads all stored writes from one node with linearizable reads, and compares them with the
+ * outcomes recorded in `ledger`. All writers must have stopped.
+ */
 export async function checkAtRest(
   url: string,
   ledger: Ledger,
@@ -23,8 +26,8 @@ export async function checkAtRest(
     for await (const write of writesOf(url, writer)) found.push(write);
   }
   const rows = found.reduce((sum, { copies }) => sum + copies, 0);
-  const question = { url, timeoutMs: TIMEOUT_MS };
-  const results = await readRows(question, 'linearizable', [TOTAL, MONEY]);
+  const target = { url, timeoutMs: TIMEOUT_MS };
+  const results = await readRows(target, 'linearizable', [TOTAL, MONEY]);
   const [total = NaN, money = NaN] = results.map((result) => result[0]?.[0]);
   const violations: string[] = [];
   if (total !== rows) violations.push(`the write counter is ${total}, but ${rows} writes exist`);
@@ -33,10 +36,10 @@ export async function checkAtRest(
 }
 
 async function* writesOf(url: string, writer: number): AsyncGenerator<FoundWrite> {
-  const question = { url, timeoutMs: TIMEOUT_MS };
+  const target = { url, timeoutMs: TIMEOUT_MS };
   for (let from = 0, more = true; more;) {
     const statement = pageStatement({ writer, sequence: from }, PAGE_ROWS);
-    const [rows = []] = await readRows(question, 'linearizable', [statement]);
+    const [rows = []] = await readRows(target, 'linearizable', [statement]);
     for (const [sequence = NaN, copies = NaN] of rows) yield { writer, sequence, copies };
     from = (rows.at(-1)?.[0] ?? 0) + 1;
     more = rows.length === PAGE_ROWS;

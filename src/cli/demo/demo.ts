@@ -20,7 +20,7 @@ const WRITERS = 4;
 const READERS = 2;
 const PROGRESS_MS = 5000;
 
-/** Results collected during a run. */
+/** Results collected while the demo runs. */
 interface RunRecord {
   readonly ledger: Ledger;
   readonly outages: Outages;
@@ -29,9 +29,11 @@ interface RunRecord {
   problem: string | null;
 }
 
-/** Abort signals: `run` stops the kills and writes; `all` also stops the final checks. */
+/** Abort signals for the two stages of interrupting the demo. */
 interface Signals {
+  /** Aborted by the first Ctrl-C. Stops the clients and the killing of nodes. */
   readonly run: AbortSignal;
+  /** Aborted by the second Ctrl-C. Also skips the final checks. */
   readonly all: AbortSignal;
 }
 

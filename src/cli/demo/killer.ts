@@ -11,14 +11,17 @@ const LEADER_KILLS_OF_TEN = 7;
 /** Upper bound of the random pause between a recovery and the next kill. */
 const PAUSE_MS_MAX = 200;
 const POLL_MS = 20;
-const QUESTION_MS = 1000;
+const REQUEST_MS = 1000;
 /** Recovery timeout. It is longer than any election or restart takes on a busy machine. */
 const RECOVERY_MS_MAX = 30_000;
 
 /** A node to kill. */
 interface Victim {
   readonly node: NodeProcess;
-  /** The node's roles. Empty for a Raft follower, because killing one does not block writes. */
+  /**
+   * The node's roles, such as leader, under which the failover time is recorded. Empty for a Raft
+   * follower, because killing a follower causes no failover.
+   */
   readonly roles: readonly Role[];
 }
 
@@ -28,9 +31,9 @@ export interface KillerSettings {
   readonly protocol: Protocol;
   readonly outages: Outages;
   readonly random: Random;
-  /** Prevents further kills. The current recovery is still awaited and measured. */
+  /** When aborted, no more nodes are killed. A recovery in progress is still measured. */
   readonly enough: AbortSignal;
-  /** Aborts immediately, without waiting for recovery. */
+  /** When aborted, `runKiller` returns without waiting for the cluster to recover. */
   readonly signal: AbortSignal;
   readonly onKill: (id: string, roles: readonly Role[]) => void;
 }
@@ -46,7 +49,7 @@ export async function runKiller(settings: KillerSettings): Promise<void> {
   const enough = AbortSignal.any([signal, settings.enough]);
   const due = new Set<Position>();
   for (;;) {
-    // This also waits until the previously killed node is a member again.
+    // For a chain, choosing a victim first waits until the last killed node has rejoined.
     const victim = await (protocol === 'chain' ? inChain(settings, due) : inRaft(settings));
     if (victim === null || enough.aborted) return;
     settings.outages.onKilled(performance.now(), victim.roles);
@@ -60,10 +63,10 @@ export async function runKiller(settings: KillerSettings): Promise<void> {
 }
 
 /**
- * Waits until all nodes are members of the chain of `main` and agree on its epoch. Returns the
- * chain, or null if aborted.
+ * Waits until all nodes belong to the replication chain of the database `main`, and report the same
+ * epoch (configuration version). Returns the chain, or null if aborted.
  *
- * @throws {Error} when that takes too long
+ * @throws {Error} on timeout
  */
 export async function wholeChain(
   nodes: readonly NodeProcess[],
@@ -71,7 +74,7 @@ export async function wholeChain(
 ): Promise<ChainView | null> {
   let views: readonly (ChainView | null)[] = [];
   await until('all nodes are in the chain', signal, async () => {
-    views = await Promise.all(nodes.map(({ url }) => chainOf({ url, timeoutMs: QUESTION_MS })));
+    views = await Promise.all(nodes.map(({ url }) => chainOf({ url, timeoutMs: REQUEST_MS })));
     return views.every(
       (view) =>
         view?.order.length === nodes.length &&
@@ -96,7 +99,7 @@ export async function currentLeader(
   let found: NodeProcess = first;
   await until('a leader is elected', signal, async () => {
     for (const { url } of nodes) {
-      const id = await leaderOf({ url, timeoutMs: QUESTION_MS });
+      const id = await leaderOf({ url, timeoutMs: REQUEST_MS });
       const leader = nodes.find((node) => node.spec.id === id && node.running);
       if (leader !== undefined) {
         found = leader;
@@ -108,7 +111,7 @@ export async function currentLeader(
   return found;
 }
 
-/** Starts nodes that are down and waits until every node serves and has caught up. */
+/** Starts any nodes that are down, and waits until all are up to date and ready for requests. */
 export async function heal(nodes: readonly NodeProcess[], signal: AbortSignal): Promise<void> {
   for (const node of nodes) node.start();
   for (const node of nodes) await healed(node, signal);
@@ -148,7 +151,7 @@ async function healed(node: NodeProcess, signal: AbortSignal): Promise<void> {
       const lastLines = (await node.exited())?.lastLines.join(' ') ?? '';
       throw new Error(`${node.spec.id} did not start: ${lastLines}`);
     }
-    return isReady({ url: node.url, timeoutMs: QUESTION_MS });
+    return isReady({ url: node.url, timeoutMs: REQUEST_MS });
   });
 }
 

@@ -33,9 +33,9 @@ export interface Audit {
   readonly unexpected: number;
 }
 
-/** The writes of all writers. */
+/** Records the outcome of every write that the demo's clients send. */
 export class Ledger {
-  /** Outcomes by writer and sequence; a write under way is null. */
+  /** Outcomes, indexed by writer and then by sequence number. Null while a write is in progress. */
   readonly #outcomes: (Outcome | null)[][];
   readonly #counts: Record<Outcome, number> = { acknowledged: 0, unknown: 0, refused: 0 };
 
@@ -61,7 +61,7 @@ export class Ledger {
     return this.#counts[outcome];
   }
 
-  /** The last `perWriter` writes of every writer that were acknowledged by now. */
+  /** Returns the most recent acknowledged writes, up to `perWriter` from each writer. */
   recentlyAcknowledged(perWriter: number): readonly WriteId[] {
     return this.#outcomes.flatMap((outcomes, writer) => {
       const recent: WriteId[] = [];

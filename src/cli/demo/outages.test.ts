@@ -9,7 +9,7 @@ test('Outages finds the longest time without an acknowledged write', () => {
   assert.equal(outages.longestMs, 100);
 });
 
-test('Outages measures from a kill to the answer of a write sent after it', async () => {
+test('Outages measures the time from a kill until a newly sent write succeeds', async () => {
   const outages = new Outages();
   outages.onKilled(100, ['leader']);
   const recovered = outages.recovered();

@@ -3,7 +3,10 @@ import type { Position } from './positions.ts';
 /** A node role. Killing a node with one of these roles blocks writes until failover ends. */
 export type Role = 'leader' | Position;
 
-/** Failover times by role of the killed node. A node with several roles counts for each. */
+/**
+ * Failover times in milliseconds, grouped by the role of the killed node. If the node had several
+ * roles, the time is listed under each of them.
+ */
 export type Failovers = Partial<Record<Role, readonly number[]>>;
 
 /** A write that was acknowledged: when it was sent and when the answer came, in milliseconds. */
@@ -12,7 +15,7 @@ export interface AcknowledgedWrite {
   readonly answeredMs: number;
 }
 
-/** How long writes were not possible, as the clients saw it. */
+/** Measures how long clients are unable to write after a node is killed. */
 export class Outages {
   #lastMs: number | null = null;
   #longestMs = 0;
@@ -35,7 +38,7 @@ export class Outages {
     for (const resolve of this.#waiting.splice(0)) resolve();
   }
 
-  /** Records that a node was killed. Ignored if the node has no role. */
+  /** Records that a node was killed. Does nothing if `roles` is empty, as for a Raft follower. */
   onKilled(atMs: number, roles: readonly Role[]): void {
     if (roles.length === 0) return;
     this.#roles = roles;
@@ -55,7 +58,7 @@ export class Outages {
     return this.#longestMs;
   }
 
-  /** The time from each kill until a write sent after it was first acknowledged. */
+  /** For each killed node, the time until a newly sent write succeeded. Grouped by role. */
   get failoversMs(): Failovers {
     return this.#failoversMs;
   }

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { Sfc32 } from '../../base/prng.ts';
 import { drawMember, type Position, positionsOf } from './positions.ts';
 
-test('drawMember() reaches every position within four draws, in a random order', () => {
+test('drawMember() picks every chain position within four calls, in random order', () => {
   const order = ['a', 'b', 'c', 'd', 'e'];
   const chain = { epoch: 1, order, joining: [], minimum: 2, coordinator: 'c' };
   const firsts = new Set<string | undefined>();

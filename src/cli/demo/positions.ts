@@ -2,7 +2,7 @@ import type { ChainView } from '../../base/chain-policy.ts';
 import type { NodeId } from '../../base/ids.ts';
 import { below, type Random } from '../../base/prng.ts';
 
-/** The positions of a node in a chain. The coordinator also holds one of the other three. */
+/** The positions of a node in a chain. The coordinator is also a head, middle or tail node. */
 export const POSITIONS = ['head', 'middle', 'tail', 'coordinator'] as const;
 
 /** One of `POSITIONS`. */
@@ -15,8 +15,9 @@ export function positionsOf(id: NodeId, { order, coordinator }: ChainView): read
 }
 
 /**
- * Picks a random chain member to kill. `due` holds the positions that have not been killed in this
- * round; the member's positions are removed from it, and it is refilled when empty.
+ * Picks a random chain member to kill, in a position that has not been tested yet in this
+ * round. `due` holds the positions that are still to be tested. This function removes the
+ * chosen member's positions from `due`, and refills the set once it is empty.
  */
 export function drawMember(chain: ChainView, due: Set<Position>, random: Random): NodeId {
   if (due.size === 0) for (const position of POSITIONS) due.add(position);

@@ -4,8 +4,8 @@ import { pause } from '../wait.ts';
 import type { Ledger } from './ledger.ts';
 import { missingStatement, MONEY, MONEY_TOTAL, TOTAL } from './schema.ts';
 
-/** How many recently acknowledged writes per writer each read checks. */
-const LOOKED_FOR = 10;
+/** Each read checks that this many of every writer's latest acknowledged writes are visible. */
+const CHECKED_WRITES = 10;
 const TIMEOUT_MS = 2000;
 /** Pause between reads, which leaves CPU time for restarting nodes. */
 const PAUSE_MS = 20;
@@ -35,7 +35,7 @@ export async function runReader(settings: ReaderSettings): Promise<void> {
   let seen = 0;
   while (!signal.aborted) {
     const url = urls[below(random, urls.length)] ?? '';
-    const expected = ledger.recentlyAcknowledged(LOOKED_FOR);
+    const expected = ledger.recentlyAcknowledged(CHECKED_WRITES);
     const atLeast = Math.max(seen, ledger.count('acknowledged'));
     try {
       const statements = [TOTAL, MONEY, missingStatement(expected)];

@@ -48,7 +48,10 @@ export function missingStatement(writes: readonly WriteId[]): string {
   );
 }
 
-/** Returns a query for one page of a writer's writes, with the number of copies of each. */
+/**
+ * Returns a query that lists up to `limit` stored writes of one writer, starting at `from`, and how
+ * many times each was stored.
+ */
 export function pageStatement(from: WriteId, limit: number): string {
   return (
     `SELECT sequence, count(*) FROM demo_write WHERE writer = ${from.writer} AND ` +

@@ -9,10 +9,11 @@ export interface NodeHash {
   readonly error: string | null;
 }
 
-/** The results of a run. */
+/** The results of the demo. */
 export interface Summary {
-  /** Null if the final check could not run; `problem` then holds the reason. */
+  /** Counts of lost and duplicated writes. Null if the final check could not run. */
   readonly audit: Audit | null;
+  /** Why the demo did not finish, or null if it did. */
   readonly problem: string | null;
   readonly reads: number;
   /** One message per inconsistent read or wrong total. */

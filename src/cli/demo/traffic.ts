@@ -19,7 +19,7 @@ export interface WriterConnection extends AsyncDisposable {
 /** Every Nth write is an interactive transaction, with one request per statement. */
 const TRANSACTION_EVERY = 8;
 
-/** Connects a writer to a cluster. The writer tries the first of `urls` first. */
+/** Connects a writer to a cluster. The writer starts with the first node in `urls`. */
 export function connectWriter(urls: readonly string[]): WriterConnection {
   const db = connect({ nodes: urls, timeoutMs: WRITE_MS });
   let count = 0;

@@ -17,10 +17,13 @@ import {
 } from '../processes.ts';
 import { pause } from '../wait.ts';
 
-/** Time before a stopping node is killed: its own 10 s shutdown limit plus a margin. */
+/**
+ * How long a node may take to stop before it is killed. A node limits its own shutdown to 10
+ * seconds, and this value adds a margin.
+ */
 const STOP_MS = 12_000;
 const POLL_MS = 50;
-const QUESTION_MS = 1000;
+const REQUEST_MS = 1000;
 const COLORS = ['cyan', 'magenta', 'yellow', 'green', 'blue'] as const;
 
 /** `quorlite dev`: resolves with the exit code once the cluster has stopped. */
@@ -52,7 +55,7 @@ export async function dev(options: DevOptions): Promise<number> {
 async function requireFreePorts(ports: readonly number[]): Promise<void> {
   for (const port of ports) {
     if (port <= 65_535 && (await isPortFree(port))) continue;
-    const reason = port > 65_535 ? 'is not a port' : 'is in use';
+    const reason = port > 65_535 ? 'is out of range' : 'is in use';
     throw new QuorliteError(
       'address',
       `Cannot start the cluster: port ${port} of 127.0.0.1 ${reason}; ` +
@@ -61,7 +64,7 @@ async function requireFreePorts(ports: readonly number[]): Promise<void> {
   }
 }
 
-/** The first signal stops the nodes cleanly, the second at once. */
+/** Handles Ctrl-C and similar signals. The first stops the nodes cleanly; the second kills them. */
 function catchSignals(nodes: readonly NodeProcess[], stop: AbortController): Disposable {
   const onSignal = (): void => {
     if (stop.signal.aborted) for (const node of nodes) void node.kill();
@@ -113,10 +116,10 @@ async function rolesWhenReady(
 ): Promise<string | null> {
   while (!signal.aborted) {
     for (const { url } of nodes) {
-      const question = { url, timeoutMs: QUESTION_MS };
-      const leader = await leaderOf(question);
-      if (leader === null || !(await isReady(question))) continue;
-      const chain = await chainOf(question);
+      const target = { url, timeoutMs: REQUEST_MS };
+      const leader = await leaderOf(target);
+      if (leader === null || !(await isReady(target))) continue;
+      const chain = await chainOf(target);
       if (chain === null) return `${leader} leads`;
       const isWhole = nodes.every(
         ({ running, spec }) => !running || !chain.joining.includes(spec.id),

@@ -30,7 +30,10 @@ export async function checkAddresses(options: ServeOptions): Promise<readonly Fi
   ];
 }
 
-/** Keeps all listeners open until the end, to find two options with the same port. */
+/**
+ * Checks that each listen address is available. All sockets stay open until the last check is done,
+ * which detects two options that use the same port.
+ */
 async function checkListeners(options: ServeOptions): Promise<readonly Finding[]> {
   const findings: Finding[] = [];
   const servers: Server[] = [];
@@ -68,7 +71,7 @@ async function checkPeer(address: Address): Promise<Finding> {
     return judge(check, `${address} accepts connections`);
   } catch (error) {
     const message = `Cannot connect to ${address}: ${messageOf(error)}`;
-    const advice = 'Start that node. If it runs already, check --join and the firewall.';
+    const advice = 'Start that node. If it is already running, check --join and the firewall.';
     return { level: 'warning', check, message, advice };
   } finally {
     socket.destroy();

@@ -6,7 +6,7 @@ import { attempt, type Finding, judge } from './finding.ts';
 import { type Observation, observe } from './observe.ts';
 import { judgeMembers, judgeNode, judgeSettings } from './rules.ts';
 
-/** `quorlite doctor cluster`: asks one node for the members, then each member about itself. */
+/** `quorlite doctor cluster`: gets the member list from one node, then checks each member. */
 export async function checkCluster(
   options: AccessOptions,
   url: string | null,
@@ -47,7 +47,7 @@ function checkMember(
         judge('address', 'The node has HTTP disabled', [
           true,
           'unknown',
-          'Enable HTTP to check it.',
+          'Enable HTTP so that this node can be checked.',
         ]),
       ];
     await using port = await connectTo({ ...destination, url });

@@ -14,7 +14,7 @@ const reportOptions: OptionTable<ReportOptions> = {
   strict: option(flag(), { about: 'also exit with 1 on warnings', default: 'false' }),
 };
 
-/** Adds `quorlite doctor`; `argument` describes the URL of a cluster. */
+/** Adds `quorlite doctor`. `argument` holds the help text for the cluster URL argument. */
 export function addDoctorCommands(
   program: Command,
   argument: Argument,

@@ -3,7 +3,10 @@ import { formatMs } from '../bench/table.ts';
 import { type Finding, judge } from './finding.ts';
 
 const MIB = 2 ** 20;
-/** Minimum free space: the first journal files, plus the reserve needed to accept writes. */
+/**
+ * Minimum free disk space. A node needs room for its first journal files, and rejects writes unless
+ * some space remains free after that.
+ */
 const FREE_BYTES_MIN = 128 * MIB;
 const FREE_BYTES_LOW = 1024 * MIB;
 /** Disk syncs slower than this cause a warning, because every write waits for a sync. */
@@ -26,11 +29,15 @@ export function judgeSync(syncMs: number): Finding {
   return judge(
     'disk',
     `A disk sync takes ${formatMs(syncMs)} ms`,
-    [syncMs > SYNC_MS_SLOW, 'warning', 'Every write waits this long. Put --data on a local SSD.'],
+    [
+      syncMs > SYNC_MS_SLOW,
+      'warning',
+      'Every write waits for a disk sync. Put --data on a local SSD.',
+    ],
     [
       syncMs < DISK_MS_MIN,
       'warning',
-      'Syncs this fast cannot be reaching a disk. Put --data on persistent storage.',
+      'This is too fast for a real disk. Put --data on persistent storage.',
     ],
   );
 }

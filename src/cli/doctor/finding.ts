@@ -2,13 +2,13 @@ import { messageOf } from '../../base/errors.ts';
 
 /** The result of one check. */
 export interface Finding {
-  /** `unknown`: the check was not possible. */
+  /** The severity. `unknown` means that the check could not be run. */
   readonly level: 'ok' | 'unknown' | 'warning' | 'error';
   readonly check: string;
-  /** Missing if the finding is about the whole cluster, or about this machine. */
+  /** The id of the affected node. Absent for findings about the cluster or the local machine. */
   readonly node?: string;
   readonly message: string;
-  /** What to do; null if the level is `ok`. */
+  /** How the operator can fix the problem. Null if the level is `ok`. */
   readonly advice: string | null;
 }
 
@@ -20,13 +20,19 @@ export interface ReportOptions {
 
 type Rule = readonly [applies: boolean, level: Exclude<Finding['level'], 'ok'>, advice: string];
 
-/** A finding with the level and the advice of the first rule that applies; otherwise `ok`. */
+/**
+ * Creates a finding. Its level and advice come from the first rule whose condition is true. If no
+ * condition is true, the level is `ok`.
+ */
 export function judge(check: string, message: string, ...rules: readonly Rule[]): Finding {
   const [, level = 'ok', advice = null] = rules.find(([applies]) => applies) ?? [];
   return { level, check, message, advice };
 }
 
-/** The findings of `run`. If it throws, the only finding is `failure` with the error's message. */
+/**
+ * Calls `run` and returns its findings. If `run` throws, returns a single finding made from
+ * `failure` and the error message.
+ */
 export async function attempt(
   failure: Omit<Finding, 'message'>,
   run: () => readonly Finding[] | Promise<readonly Finding[]>,

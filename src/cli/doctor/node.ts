@@ -23,7 +23,7 @@ import { attempt, type Finding, judge } from './finding.ts';
 const RENEW_MS = 14 * 24 * 3_600_000;
 const TIMEDATECTL_MS = 5000;
 
-/** `quorlite doctor node`. It starts no node, and leaves no file behind. */
+/** `quorlite doctor node`: checks this machine and the options without starting a node. */
 export async function checkNode(options: ServeOptions): Promise<readonly Finding[]> {
   const steps = [
     ['configuration', checkOptions, 'Correct this option or file, and run the check again.'],
@@ -37,7 +37,7 @@ export async function checkNode(options: ServeOptions): Promise<readonly Finding
   return [...findings, checkClock(), ...(await checkAddresses(options))];
 }
 
-/** Reads the options and their files with the functions that a starting node uses. */
+/** Validates the options and the files they name, using the same code as a starting node. */
 function checkOptions(options: ServeOptions): readonly Finding[] {
   const { auth, cdcConfig, functions, syncDelay } = options;
   const settings = settingsOf(options, silentLogger);
@@ -49,7 +49,7 @@ function checkOptions(options: ServeOptions): readonly Finding[] {
   discoveryOf(settings);
   const certificates = [settings.tls, settings.http?.tls ?? null].filter((tls) => tls !== null);
   return [
-    judge('configuration', 'The options and their files are valid', [
+    judge('configuration', 'The options and the files they name are valid', [
       syncDelay > 0,
       'warning',
       'Remove --sync-delay: it slows every write down.',

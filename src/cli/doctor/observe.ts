@@ -29,7 +29,10 @@ export async function observe(port: HttpPort): Promise<Observation> {
   return { status, metrics, offsetMs, roundTripMs };
 }
 
-/** The samples of the metric `quorlite_NAME`; `database` is empty if it has no such label. */
+/**
+ * Extracts the samples of the metric `quorlite_<name>` from Prometheus text. `database` is the
+ * value of a sample's database label, or an empty string if it has none.
+ */
 export function samplesOf(
   metrics: string,
   name: string,

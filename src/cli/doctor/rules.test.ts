@@ -39,7 +39,7 @@ test('judgeMembers() counts only voters, and compares versions', () => {
   );
 });
 
-test('judgeNode() does not take a slow answer for a wrong clock', () => {
+test('judgeNode() does not mistake a slow response for clock skew', () => {
   const status = {
     node: { current_time: '' },
     http: { auth: '' },

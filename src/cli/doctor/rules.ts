@@ -3,7 +3,10 @@ import { judgeSpace, judgeSync } from './disk.ts';
 import { type Finding, judge } from './finding.ts';
 import { type Observation, samplesOf } from './observe.ts';
 
-/** Replication does not need equal clocks, but `datetime('now')` and certificates do. */
+/**
+ * A larger clock offset causes a warning. Replication does not need synchronized clocks, but
+ * `datetime('now')` and certificate expiry checks do.
+ */
 const OFFSET_MS_MAX = 1000;
 
 /** Checks the quorum, reachability and versions in one node's list of cluster members. */

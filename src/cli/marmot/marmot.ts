@@ -41,7 +41,8 @@ export async function marmot(given: readonly string[]): Promise<number> {
   if (options.cleanup) return await cleanUpFile(options);
   const logger = createLogger({ level: options.logLevel, format: options.logFormat });
   const all = settingsOf(options, logger);
-  // HTTP is off by default: Marmot has no such port, and two nodes on one machine would conflict.
+  // The HTTP API is off unless QUORLITE_HTTP is set. Marmot has no flag for its address, so two
+  // nodes on one machine would both try to use the default port.
   const settings = (process.env['QUORLITE_HTTP'] ?? '') === '' ? { ...all, http: null } : all;
   const names = Object.keys(FLAGS).map((name) => [name, variableName('QUORLITE_', name)] as const);
   checkSettings(settings, { ...FLAGS, ...Object.fromEntries(names) }, true);
@@ -79,7 +80,8 @@ export function optionsOf(given: readonly string[]): SidecarOptions & { readonly
   };
   for (const [name, flag] of Object.entries(FLAG_NAMES)) {
     const value = flags.get(flag) ?? '';
-    // Strip the `id@` prefixes: nodes exchange their ids when they connect.
+    // Marmot lists peers as `id@address`. Keep only the address, because quorlite nodes exchange
+    // their ids when they connect.
     if (value !== '') texts[name] = name === 'join' ? value.replaceAll(/\d+@/g, '') : value;
   }
   const flagName = (name: string): string => `-${FLAG_NAMES[name]}`;
@@ -100,7 +102,8 @@ export function optionsOf(given: readonly string[]): SidecarOptions & { readonly
     // Use a subdirectory per node, because nodes on one machine share the default -raft-path.
     data: path.join(options.data, `node-${nodeId}`),
     peerAdvertise: self,
-    // If -bootstrap lists members of a running cluster, the node joins that cluster instead.
+    // Form a new cluster from this node and the nodes in -bootstrap. If those nodes already belong
+    // to a running cluster, this node joins it instead.
     bootstrapExpect: join.length === 0 ? options.bootstrapExpect : new Set([...join, self]).size,
     logLevel: options.verbose ? 'debug' : options.logLevel,
   };
@@ -110,7 +113,7 @@ function ownAddress(bind: string, join: readonly string[]): string {
   if (join.length === 0) return `${hostname()}:${parseAddress(bind)?.port}`;
   throw new QuorliteError(
     'configuration',
-    `Cannot tell other nodes to connect to ${bind}: set -bind to this node's address in their ` +
-      '-bootstrap list, or add this node to its own -bootstrap list',
+    `Cannot tell other nodes to connect to ${bind}: it is a wildcard address. Set -bind to an ` +
+      'address that they can reach, or add this node to its own -bootstrap list',
   );
 }

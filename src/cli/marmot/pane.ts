@@ -40,19 +40,26 @@ const ROUTES: readonly (readonly [RegExp, (call: Call) => Promise<unknown>])[] =
   [/^POST \/restore$/, upload],
 ];
 
-/** Marmot's HTTP control pane. As in Marmot, responses are JSON and errors have status 500. */
+/**
+ * Implements Marmot's HTTP admin API, which Marmot calls the control pane. As in Marmot, responses
+ * are JSON and errors have status 500.
+ */
 export class ControlPane {
   readonly #options: { readonly key: string; readonly path: string };
   readonly #server = createServer((request, response) => void this.#answer(request, response));
   #databases: Databases | null = null;
 
-  /** `key` is the required Authorization header. If it is empty, all requests are rejected. */
+  /** Clients must send `key` as their Authorization header. An empty key rejects everyone. */
   constructor(options: { readonly key: string; readonly path: string }) {
     this.#options = options;
     this.#server.maxConnections = 64;
   }
 
-  /** @throws {QuorliteError} `address` */
+  /**
+   * Starts listening.
+   *
+   * @throws {QuorliteError} `address` if the address cannot be used
+   */
   async listen(address: Address): Promise<void> {
     await once(this.#server.listen({ ...parseAddress(address) }), 'listening').catch(
       (error: unknown) => {
@@ -84,7 +91,8 @@ export class ControlPane {
     const digest = (text: string): Buffer => hash('sha256', text, 'buffer');
     if (key === '' || !timingSafeEqual(digest(key), digest(request.headers.authorization ?? '')))
       return [401, 'The Authorization header must equal AUTH_KEY'];
-    // Prevent cross-site request forgery: a logged-in browser would send the key for any page.
+    // Prevent cross-site request forgery. Once a user has logged in, the browser also attaches the
+    // Authorization header to requests that other sites trigger.
     if (/^(?:cross|same)-site$/.test(request.headers['sec-fetch-site'] ?? ''))
       return [403, 'Requests from other web pages are refused'];
     const databases = this.#databases;
@@ -115,7 +123,10 @@ async function move({ databases, cluster, node }: Call): Promise<true> {
   return true;
 }
 
-/** Only checks membership, because a joining node is added to all shards automatically. */
+/**
+ * Handles /add. It only checks that the node is already a member, because a node is added to all
+ * shards automatically when it joins the cluster.
+ */
 async function add({ databases, cluster, node }: Call): Promise<true> {
   const members = await (await databases.find(shardName(cluster - 1))).nodes(0);
   if (members.some(({ id }) => id === node)) return true;
@@ -133,7 +144,8 @@ async function shuffle(call: Call): Promise<unknown> {
 
 async function spreadNow(databases: Databases): Promise<void> {
   await spreadLeaders(databases).catch(() => {
-    // A transfer may already be in progress. Otherwise the leader retries in the background.
+    // Ignore the failure. Either a leadership transfer is already in progress, or the cluster
+    // leader will rebalance the shard leaders in the background.
   });
 }
 

@@ -38,6 +38,7 @@ export const accessOptions: OptionTable<AccessOptions> = {
   }),
   user: optional(userName(), {
     group: ACCESS,
-    about: 'user to log in as; prompts if no password is given (safer: set it in the environment)',
+    about:
+      'user to log in as; to hide the password, omit it to be prompted, or use the environment',
   }),
 };

@@ -17,7 +17,11 @@ export interface FileEntry {
 export interface ConfigFile {
   /** Returns the entry for `key`, or null if the file does not set it. */
   get(key: string): FileEntry | null;
-  /** @throws {QuorliteError} `configuration` when the file has a key that is not in `known` */
+  /**
+   * Checks for misspelled options.
+   *
+   * @throws {QuorliteError} `configuration` if the file has a key that is not in `known`
+   */
   refuseUnknownKeys(known: readonly string[]): void;
 }
 

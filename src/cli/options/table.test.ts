@@ -66,7 +66,7 @@ test('resolveOptions() accepts lists in the configuration file', () => {
   assert.deepEqual(resolve({ file }).join, ['a:1', 'b:2']);
 });
 
-test('resolveOptions() names the source of a value it cannot use', () => {
+test('resolveOptions() reports where an invalid value came from', () => {
   const reason = 'it must be a duration such as 300ms or 1s';
   refuses({ flags: { electionTimeout: 'soon' } }, `Cannot use --election-timeout soon: ${reason}`);
   refuses({ env: { Q_ELECTION_TIMEOUT: '1' } }, `Cannot use Q_ELECTION_TIMEOUT=1: ${reason}`);
@@ -99,7 +99,7 @@ test('resolveOptions() rejects unsupported value types in the configuration file
   );
 });
 
-test('parseConfigFile() names the line that is not TOML', () => {
+test('parseConfigFile() reports the line number of a syntax error', () => {
   assert.throws(() => parseConfigFile('q.toml', 'id = "n1"\nid = '), {
     message: /^Cannot read the configuration file q\.toml:2: /,
   });

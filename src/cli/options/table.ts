@@ -7,7 +7,7 @@ import { QuorliteError, messageOf } from '../../base/errors.ts';
 import type { ConfigFile } from './file.ts';
 import { ValueError, type ValueType } from './value.ts';
 
-/** One option; its name is its key in the table, in camel case. */
+/** The definition of one option. An `OptionTable` stores it under the option's camel-case name. */
 export interface OptionSpec<V> {
   readonly about: string;
   /** The one-letter alias; empty if there is none. */
@@ -20,6 +20,7 @@ export interface OptionSpec<V> {
   /** The default as a user would write it; empty when there is none. */
   readonly defaultText: string;
   readonly parse: (text: string) => V;
+  /** Returns the value to use when the option is not given. */
   readonly missing: () => V;
 }
 
@@ -45,7 +46,7 @@ export interface OptionText {
   readonly short?: string;
 }
 
-/** Defines an option with a default. The default has the syntax of the command line. */
+/** Defines an option with a default, which is written as on the command line, such as `30s`. */
 export function option<V>(
   type: ValueType<V>,
   settings: OptionText & { readonly default: string },
@@ -68,7 +69,7 @@ export function withDefault<V>(spec: OptionSpec<V>, defaultText: string): Option
   return { ...spec, defaultText, missing: () => spec.parse(defaultText) };
 }
 
-/** An option that is null unless given. */
+/** Defines an option without a default. Its value is null if the user does not set it. */
 export function optional<V>(type: ValueType<V>, settings: OptionText): OptionSpec<V | null> {
   return {
     about: settings.about,
@@ -86,7 +87,8 @@ export function optional<V>(type: ValueType<V>, settings: OptionText): OptionSpe
 /**
  * Resolves and parses the value of every option in `table`.
  *
- * @throws {QuorliteError} `configuration`, naming the flag, the variable or the line of the file
+ * @throws {QuorliteError} `configuration` for an invalid value. The message names the flag,
+ *   environment variable or configuration file line that the value came from.
  */
 export function resolveOptions<V>(table: OptionTable<V>, sources: OptionSources): V {
   const specs = optionEntries(table);

@@ -8,11 +8,11 @@ import type { Address } from '../../base/ids.ts';
 export interface ValueType<T> {
   /** The placeholder shown in the help, as in `--flag <placeholder>`. */
   readonly placeholder: string;
-  /** The range, for the help text; empty when there is none. */
+  /** The allowed range as the help shows it, such as `1 to 9`. Empty if there is no range. */
   readonly limit: string;
   /** If set, the value is never shown in error messages. */
   readonly isSecret?: true;
-  /** @throws {ValueError} saying what was expected */
+  /** Parses a value. @throws {ValueError} if it is invalid; the message says what is expected */
   parse(text: string): T;
 }
 
@@ -39,7 +39,7 @@ const SIZE_UNITS: Readonly<Record<string, number>> = {
 const ID = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$/;
 const HOST_NAME = /^(?=.{1,253}$)[A-Za-z0-9_]([A-Za-z0-9_.-]*[A-Za-z0-9_])?$/;
 
-/** Any text that is not empty. */
+/** An option type that accepts any string. */
 export function text(placeholder: string): ValueType<string> {
   return { placeholder, limit: '', parse: (value) => value };
 }
@@ -56,7 +56,7 @@ export interface UserName {
   readonly password: string | null;
 }
 
-/** `name:password`, or the name alone; the password may have colons. */
+/** An option type for `name:password`, or only a name. The password may contain colons. */
 export function userName(): ValueType<UserName> {
   return {
     ...secret('name[:password]'),
@@ -142,7 +142,7 @@ function textOf(value: number, units: Readonly<Record<string, number>>): string 
   return `${value / factor}${unit}`;
 }
 
-/** A node id. */
+/** An option type that accepts a valid node id. */
 export function nodeId(): ValueType<string> {
   return {
     placeholder: 'id',
@@ -156,17 +156,17 @@ export function nodeId(): ValueType<string> {
   };
 }
 
-/** `host:port` to listen on; port 0 lets the system choose. */
+/** An option type for a `host:port` listen address. With port 0, the system picks a free port. */
 export function address(): ValueType<Address> {
   return { placeholder: 'host:port', limit: '', parse: (value) => toAddress(value, 0) };
 }
 
-/** `host:port` that other machines reach a node at. */
+/** An option type for a `host:port` that others connect to. Rejects wildcard hosts and port 0. */
 export function reachableAddress(): ValueType<Address> {
   return { placeholder: 'host:port', limit: '', parse: toReachable };
 }
 
-/** Comma-separated `host:port`s; the flag may also be repeated. */
+/** An option type for comma-separated `host:port` addresses. The flag may also be repeated. */
 export function addressList(): ValueType<readonly Address[]> {
   return {
     placeholder: 'host:port,…',
@@ -175,7 +175,7 @@ export function addressList(): ValueType<readonly Address[]> {
   };
 }
 
-/** Comma-separated names of hosts; the flag may also be repeated. */
+/** An option type for comma-separated host names. The flag may also be repeated. */
 export function nameList(): ValueType<readonly string[]> {
   return {
     placeholder: 'name,…',

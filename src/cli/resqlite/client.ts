@@ -16,7 +16,10 @@ export interface ClientOptions {
   readonly interactive: boolean;
 }
 
-/** Runs the batch, the prompt, or both. Resolves with the exit code: 1 when the batch failed. */
+/**
+ * Executes the `-batch` file, runs the interactive prompt, or both. Resolves with the exit code,
+ * which is 1 if a statement in the file failed.
+ */
 export async function runClient({ server, batch, interactive }: ClientOptions): Promise<number> {
   const client = new ResqliteClient(server);
   try {
@@ -53,7 +56,8 @@ async function runPrompt(client: ResqliteClient): Promise<void> {
   lines.once('close', () => (isClosed = true));
   const prompt = (): void => {
     lines.setPrompt(session.isContinued ? '     ...> ' : 'resqlite> ');
-    // Buffered lines from a pipe are still executed after readline has closed.
+    // With piped input, readline can close while lines are still waiting to be executed. A closed
+    // readline cannot prompt, so print the prompt directly.
     if (isClosed) process.stdout.write(lines.getPrompt());
     else lines.prompt();
   };
@@ -70,7 +74,7 @@ async function runPrompt(client: ResqliteClient): Promise<void> {
   for (const request of session.finish()) await send(client, request);
 }
 
-/** Resolves with the rows, or prints the error and resolves with null. */
+/** Sends a request and returns its rows as text. On failure, prints the error and returns null. */
 async function send(
   client: ResqliteClient,
   request: ClientRequest | Error,

@@ -2,12 +2,12 @@ import type { Command } from 'commander';
 
 import { addGoCommand } from '../command.ts';
 
-const NOTES = `A node:
+const NOTES = `Flags for running a node:
   -nodes=self,peer,…   host:port of this node, then of the others
   -data=DIRECTORY      data directory (default: resqlite-<port>)
   -functions=FILE      a JavaScript module with deterministic SQL functions
 
-The client, without -nodes:
+Flags for the client, which runs if -nodes is not given:
   -server=host:port    one or more nodes, separated by commas (default: localhost:50051)
   -batch=FILE          execute the file and exit; stop at the first error
   -interactive         show the prompt after -batch

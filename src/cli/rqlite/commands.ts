@@ -7,7 +7,7 @@ import {
   type DotCommand,
   refusal,
   type Shell,
-  wholeOf,
+  joinArguments,
 } from '../shell/commands/command.ts';
 import { saveTo } from '../shell/commands/files.ts';
 import { VISIBLE } from '../shell/commands/schema.ts';
@@ -44,7 +44,7 @@ const OWN: Readonly<Record<string, Omit<DotCommand, 'name'>>> = {
     usage: 'FILE',
     about: 'Run each line of FILE as a statement',
     run: (shell, args) => {
-      const file = wholeOf(args, '.read', 'a file');
+      const file = joinArguments(args, '.read', 'a file');
       return runLines(shell, createReadStream(file, { encoding: 'utf8' }));
     },
   },

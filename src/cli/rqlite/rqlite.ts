@@ -18,7 +18,10 @@ import { RQLITE_COMMANDS } from './commands.ts';
 import { errorLine, runLines } from './lines.ts';
 import type { RqliteOptions } from './options.ts';
 
-/** Resolves with exit code 1 if no node is reachable, otherwise 0, even if statements fail. */
+/**
+ * Runs the shell. The exit code is 1 if no node is reachable, and otherwise 0, even if statements
+ * fail.
+ */
 export async function rqlite(options: RqliteOptions): Promise<number> {
   if (options.version) {
     print(`Version ${VERSION}\n`);

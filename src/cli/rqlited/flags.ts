@@ -11,7 +11,7 @@ type Flag =
       readonly name: keyof ServeOptions;
       readonly toText: (value: string) => string | null;
     }
-  /** Handled directly in `rqlited.ts`. */
+  /** Has no equivalent `serve` option. The code in `rqlited.ts` reads the flag itself. */
   | { readonly kind: 'own' }
   /** Accepted and ignored, because quorlite does not need it. */
   | { readonly kind: 'needless' }
@@ -78,7 +78,7 @@ const FLAGS: Readonly<Record<string, Flag>> = {
   'raft-addr': option('peer'),
   'raft-adv-addr': option('peerAdvertise'),
   join: option('join', addresses),
-  // Not needed: a node keeps trying to join until `-bootstrap-expect-timeout`.
+  // These retry settings are ignored, because a node keeps retrying until its join timeout, if any.
   'join-attempts': NEEDLESS,
   'join-interval': NEEDLESS,
   'join-as': OWN,

@@ -7,11 +7,12 @@ import type { Logger } from '../../base/logger.ts';
 import { openSurvivor } from '../../catalog/survivor.ts';
 
 /**
- * Processes rqlite's recovery file `raft/peers.json`, a list of `id` and `address`, and renames it
- * to `peers.info`. Returns the listed addresses, or an empty list if the file does not exist. If
- * the file lists only this node, the node becomes a new single-node cluster.
+ * Processes rqlite's recovery file `raft/peers.json`, which lists the id and address of each node,
+ * and renames it to `peers.info` so that it is used only once. Returns the listed addresses, or an
+ * empty list if the file does not exist. If the file lists only this node, the node becomes a new
+ * single-node cluster.
  *
- * @throws {QuorliteError} `configuration` when the file cannot be used; others as `openSurvivor`
+ * @throws {QuorliteError} `configuration` if the file is invalid, or any error from `openSurvivor`
  */
 export async function takePeers(
   data: string,

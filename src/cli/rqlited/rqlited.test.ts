@@ -102,7 +102,7 @@ test('takePeers() reads the member addresses from peers.json only once', async (
   }
 });
 
-test('only -raft-snap shortens the log that stays after a checkpoint', () => {
+test('less log is kept after a checkpoint only if -raft-snap is given', () => {
   assert.equal(settings('/data').trailingBytes, 16 * 2 ** 20);
   assert.equal(settings('-raft-snap 100 /data').trailingBytes, 6400);
 });

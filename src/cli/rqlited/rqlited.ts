@@ -17,7 +17,10 @@ import { parseArguments } from './arguments.ts';
 import { flagOf, isSwitch, milliseconds, nameOf, truth } from './flags.ts';
 import { takePeers } from './peers.ts';
 
-/** Assumed entry size, used to convert the `-raft-snap` entry count to log bytes to keep. */
+/**
+ * The assumed size of a log entry. `-raft-snap` is a number of entries, but quorlite limits the log
+ * that it keeps after compaction in bytes.
+ */
 const TRAILING_BYTES_PER_ENTRY = 64;
 
 /** The defaults of rqlited. */
@@ -25,7 +28,7 @@ const DEFAULTS = { http: 'localhost:4001', peer: 'localhost:4002', discoveryKey:
 const BOOTSTRAP_TIMEOUT_MS = 120_000;
 const SNAPSHOT = { intervalMs: 10_000, entries: 8192 };
 
-/** How long a change of settings may take. */
+/** Timeout for each step of applying flags such as `-fk` to the database at startup. */
 const SETTING_MS = 30_000;
 
 const NAMES: OptionNames = {
@@ -85,7 +88,8 @@ export function optionsOf(flags: Flags, data: string): ServeOptions {
   const sources = { flags: texts, env: process.env, envPrefix: 'QUORLITE_', file: null };
   const options = resolveOptions(serveOptions, { ...sources, flagName: nameOf });
   const { join, peer, peerAdvertise, bootstrapExpect, heartbeat, electionTimeout } = options;
-  // A node added later may have the same flags as the initial nodes, but must join, not bootstrap.
+  // A node added later may be given the same -bootstrap-expect and -join as the initial nodes. If
+  // -join already lists enough nodes without this one, join them instead of forming a cluster.
   const isFounder = join.length < bootstrapExpect || join.includes(peerAdvertise ?? peer);
   return {
     ...options,
@@ -163,7 +167,7 @@ export function exposuresOf(settings: NodeSettings): readonly string[] {
   const lines: string[] = [];
   if (http !== null && !isLoopback(http.listen) && auth === null) {
     lines.push(
-      `quorlite: Anybody who reaches ${http.listen} can read and change all data: see -auth`,
+      `quorlite: Anybody who reaches ${http.listen} can read and change all data. Set -auth.`,
     );
   }
   // Requests forwarded by peers are trusted, so an open peer port bypasses user authentication.
@@ -171,7 +175,7 @@ export function exposuresOf(settings: NodeSettings): readonly string[] {
   if (matters && !provesNodes(settings)) {
     lines.push(
       `quorlite: Anybody who reaches ${peerAddress} can pose as a node and access all data ` +
-        'without logging in: give all nodes the same QUORLITE_CLUSTER_SECRET',
+        'without logging in. Give all nodes the same QUORLITE_CLUSTER_SECRET',
     );
   }
   return lines;
@@ -179,10 +183,10 @@ export function exposuresOf(settings: NodeSettings): readonly string[] {
 
 function toCount(value: string): number {
   if (/^[1-9]\d{0,15}$/.test(value)) return Number(value);
-  throw new ValueError('it must be a whole number');
+  throw new ValueError('it must be a whole number greater than 0');
 }
 
-/** @throws {QuorliteError} `configuration` when `parse` refuses the value */
+/** Parses a flag's value. @throws {QuorliteError} `configuration` if the value is invalid */
 function read<T>(name: string, value: string, parse: (value: string) => T): T {
   try {
     return parse(value);

@@ -2,7 +2,10 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 
-/** Keeps objects alive across collections, as requests do. Prints the new space size in MiB. */
+/**
+ * A script that keeps objects alive across garbage collections, as pending requests do. It then
+ * prints the size of V8's young generation in MiB.
+ */
 const SCRIPT = `
   import { setImmediate } from 'node:timers/promises';
   import v8 from 'node:v8';
@@ -26,7 +29,7 @@ function mebibytes(limited: string): number {
   return Number(stdout);
 }
 
-test('limitNewSpace() keeps the space for new objects small', () => {
+test('limitNewSpace() keeps the young generation of the V8 heap small', () => {
   assert(mebibytes('unlimited') > 32);
   const limited = mebibytes('limited');
   assert(limited >= 2 && limited <= 32, `${limited} MiB`);

@@ -1,18 +1,22 @@
 import { PerformanceObserver } from 'node:perf_hooks';
 import v8 from 'node:v8';
 
-/** At this size, garbage collection runs a few times per second under load and takes a few ms. */
+/**
+ * The size limit for V8's young generation. At this size, a busy node collects garbage a few times
+ * per second, for a few milliseconds each time.
+ */
 const BYTES_MAX = 16 * 1024 * 1024;
 
 /**
- * Stops V8's new space (the young generation) from growing once it reaches `BYTES_MAX`. Otherwise
- * it grows to 128 MiB, because requests in progress survive each collection.
+ * Stops V8's new space (the young generation) from growing once it reaches `BYTES_MAX`. V8 enlarges
+ * this space when many objects survive a garbage collection. Pending requests do survive, so it
+ * would otherwise grow to 128 MiB.
  */
 export function limitNewSpace(): void {
   const observer = new PerformanceObserver(() => {
     const space = v8.getHeapSpaceStatistics().find(({ space_name: name }) => name === 'new_space');
     if (space === undefined || space.space_size < BYTES_MAX) return;
-    // V8 reads this option whenever it is about to grow the space.
+    // Setting this flag at run time works, because V8 reads it each time it grows the space.
     v8.setFlagsFromString('--semi-space-growth-factor=1');
     observer.disconnect();
   });

@@ -153,7 +153,7 @@ export const serveOptions: OptionTable<ServeOptions> = {
   }),
   peerTransport: option(oneOf(TRANSPORT_NAMES), {
     group: CLUSTER,
-    about: 'transport between nodes, the same on all; websocket works through HTTP proxies',
+    about: 'how nodes connect; must match on all nodes. websocket works through HTTP proxies',
     default: 'tcp',
   }),
   clusterSecret: optional(text('secret'), {
@@ -169,8 +169,7 @@ export const serveOptions: OptionTable<ServeOptions> = {
   }),
   zone: option(text('name'), {
     group: CLUSTER,
-    about:
-      'failure domain of this node, such as a rack; standbys in other zones are promoted first',
+    about: 'location of this node, such as a rack; used to spread voters across failure domains',
     default: NODE_DEFAULTS.zone,
   }),
   joinTimeout: optional(duration({ min: '1s', max: '24h' }), {
@@ -188,7 +187,7 @@ export const serveOptions: OptionTable<ServeOptions> = {
   }),
   reapReplicasAfter: optional(duration({ min: '1s', max: '8760h' }), {
     group: CLUSTER,
-    about: 'like --reap-after, for non-voting nodes',
+    about: 'remove non-voting nodes that have been unreachable for this long; by default, never',
   }),
   auth: optional(filePath('file'), {
     group: SECURITY,
@@ -203,7 +202,7 @@ export const serveOptions: OptionTable<ServeOptions> = {
     { ...oneOf(DISCOVERY_MODES), placeholder: 'service' },
     {
       group: CLUSTER,
-      about: `find the other nodes without --join: ${DISCOVERY_MODES.join(', ')}`,
+      about: `service used to find other nodes instead of --join: ${DISCOVERY_MODES.join(', ')}`,
     },
   ),
   discoveryKey: option(text('key'), {
@@ -312,7 +311,7 @@ export const serveOptions: OptionTable<ServeOptions> = {
   }),
   trailingBytes: option(size({ min: '0', max: '64GiB' }), {
     group: TUNING,
-    about: 'amount of log kept after compaction, for nodes that are behind',
+    about: 'amount of log kept after compaction, so that lagging nodes can catch up from it',
     default: sizeText(NODE_DEFAULTS.trailingBytes),
   }),
   maxBody: option(size({ min: '1KiB', max: '1GiB' }), {
@@ -322,7 +321,7 @@ export const serveOptions: OptionTable<ServeOptions> = {
   }),
   syncDelay: option(duration({ min: '0', max: '1s' }), {
     group: TUNING,
-    about: 'development: make every disk sync this much slower',
+    about: 'for testing only; delay added to every disk sync',
     default: '0',
   }),
 };

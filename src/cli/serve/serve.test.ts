@@ -61,7 +61,7 @@ test('serve rejects incomplete TLS options', () => {
   check({ ...http, httpVerifyClient: 'true' });
 });
 
-test('serve requires several heartbeats in an election timeout', () => {
+test('serve rejects a heartbeat interval above half of the election timeout', () => {
   refuses({ heartbeat: '600ms' }, /at most half of --election-timeout/);
 });
 

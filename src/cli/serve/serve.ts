@@ -14,7 +14,7 @@ import { limitNewSpace } from './new-space.ts';
 import type { ServeOptions } from './options.ts';
 import { httpTlsOf, peerTlsOf } from './tls.ts';
 
-/** Exit code used only when the node stops on its own: EX_SOFTWARE from sysexits.h. */
+/** The exit code when the node stops without being asked to (EX_SOFTWARE in sysexits.h). */
 const STOPPED_ITSELF = 70;
 
 /** The flag names to use in error messages. */
@@ -54,7 +54,7 @@ export async function runNode(
   );
   process.send?.({ kind: 'listening' });
   onStarted(node);
-  // Write the compile cache now, because the process cannot write it if it is killed later.
+  // Save Node.js's compile cache now. It is normally saved on exit, which SIGKILL would prevent.
   flushCompileCache();
   const reason = await Promise.race([stop.then(() => 'asked' as const), node.stopped]);
   if (reason === 'asked') {

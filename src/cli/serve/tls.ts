@@ -35,7 +35,11 @@ export function peerTlsOf(options: ServeOptions): PeerTlsSettings | null {
   );
 }
 
-/** @throws {QuorliteError} `configuration` when the certificate or its key is missing */
+/**
+ * Adds the certificate and key to the other TLS options. Returns null if no TLS option is set.
+ *
+ * @throws {QuorliteError} `configuration` if the certificate or its key is missing
+ */
 function withPair<T extends Readonly<Record<string, string | boolean | null>>>(
   kind: 'http' | 'peer',
   { cert, key }: Pair,

@@ -39,7 +39,7 @@ export class Client implements Connection, AsyncDisposable {
     const question = { ...questionOf(bound, settings, DEFAULTS), isAtomic, signal };
     const roles = statements.map(roleOf);
     const isWrite = roles.includes('write') && (isAtomic || !roles.includes('alone'));
-    if (stopsWrites && isWrite) return (await runStoppably(this.port, question)).map(toOutcome);
+    if (stopsWrites && isWrite) return (await runCancellable(this.port, question)).map(toOutcome);
     try {
       return (await this.port.query(question)).outcomes.map(toOutcome);
     } catch (cause) {
@@ -56,9 +56,10 @@ export class Client implements Connection, AsyncDisposable {
 
 /**
  * Runs statements in an interactive transaction, so that the user can cancel them before the
- * commit. A node completes an ordinary write even if its client disconnects.
+ * commit. An ordinary write request cannot be cancelled, because the node completes it even if the
+ * client disconnects.
  */
-async function runStoppably(port: Port, question: Question): Promise<readonly Outcome[]> {
+async function runCancellable(port: Port, question: Question): Promise<readonly Outcome[]> {
   for (let tries = 1; ; tries++) {
     try {
       return await runOpen(port, question);
@@ -84,7 +85,8 @@ async function runOpen(port: Port, question: Question): Promise<readonly Outcome
     signal?.throwIfAborted();
     return outcomes;
   }
-  // Commit even after an error: `INSERT OR FAIL` keeps earlier rows. This cannot be cancelled.
+  // Commit even if the statement failed, because `INSERT OR FAIL` must keep the rows that it
+  // inserted before the error. The commit has no abort signal, so Ctrl-C cannot interrupt it.
   const end = { ...open, statements: [COMMIT], transaction, signal: null };
   const [committed] = (await port.execute(end)).outcomes;
   return committed?.kind === 'error' ? [committed] : outcomes;

@@ -16,7 +16,10 @@ export interface RequestSettings {
   /** The consistency level of read-only requests. */
   readonly level: ReadLevel;
   readonly timeoutMs: number;
-  /** Cancels a read. For a write, it only stops waiting, unless `stopsWrites` is set. */
+  /**
+   * Aborts the request. A read is cancelled. A write may still be applied after the shell has
+   * stopped waiting for it, unless `stopsWrites` is set.
+   */
   readonly signal: AbortSignal | null;
   /** Whether `signal` also cancels and rolls back writes. Costs one extra request per write. */
   readonly stopsWrites: boolean;
@@ -28,12 +31,14 @@ export interface RunSettings extends RequestSettings {
   readonly transaction: boolean;
 }
 
-/** Where a session sends statements. */
+/** The interface through which the shell sends statements to a database. */
 export interface Connection {
   /**
-   * Runs statements as one request. The outcomes stop at the first error of a transaction.
+   * Runs statements as one request, and returns one outcome per statement. In a transaction, the
+   * list ends with the first statement that failed.
    *
-   * @throws {QuorliteError} if the request had no effect; `unknown-outcome` if it may have had one
+   * @throws {QuorliteError} if the request fails. The code `unknown-outcome` means that it may have
+   *   been applied anyway; any other code means that it had no effect.
    */
   run(statements: readonly string[], settings: RunSettings): Promise<readonly StatementOutcome[]>;
 }

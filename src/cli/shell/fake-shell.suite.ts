@@ -60,7 +60,7 @@ export class FakeShell implements AsyncDisposable {
   }
 }
 
-/** Returns the statements of a Hrana request, or an empty list for any other request. */
+/** Returns the SQL statements in a libSQL (Hrana) request; empty for any other request. */
 export function statementsOf({ target, body }: Seen): readonly string[] {
   if (!target.startsWith('/v3/pipeline')) return [];
   const { requests } = JSON.parse(body) as {
@@ -71,7 +71,10 @@ export function statementsOf({ target, body }: Seen): readonly string[] {
   return requests.flatMap(({ batch }) => (batch?.steps ?? []).map(({ stmt }) => stmt.sql));
 }
 
-/** A fake server script that answers statements with `rowsOf`, and other requests with `others`. */
+/**
+ * Creates a request handler for the fake server. It answers each SQL statement with the rows from
+ * `rowsOf`, and passes all non-SQL requests to `others`.
+ */
 export function answering(
   rowsOf: (sql: string) => readonly (readonly string[])[],
   others: (seen: Seen) => FakeAnswer = () => ({ body: '' }),

@@ -4,12 +4,12 @@ import { type Cell, plain, type RowSet, visible } from './cell.ts';
 import type { RowFormat } from './rows.ts';
 import { cut, displayWidth, pad } from './width.ts';
 
-/** The border characters of a grid. A null rule is not drawn. */
+/** The characters used to draw the borders of a table. */
 interface Frame {
   readonly left: string;
   readonly between: string;
   readonly right: string;
-  /** The horizontal lines at the top, below the header, and at the bottom. */
+  /** The horizontal lines at the top, below the header, and at the bottom. Null omits a line. */
   readonly rules: readonly [top: Rule, middle: Rule, bottom: Rule];
 }
 

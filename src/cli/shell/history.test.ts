@@ -6,7 +6,7 @@ import { test } from 'node:test';
 
 import { openHistoryFile } from './history.ts';
 
-test('openHistoryFile() keeps lines in a file that only the owner reads', (t) => {
+test('openHistoryFile() keeps lines in a file that only its owner can read', (t) => {
   const directory = mkdtempSync(path.join(os.tmpdir(), 'quorlite-history-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const file = path.join(directory, 'state', 'history');

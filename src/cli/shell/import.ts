@@ -12,9 +12,9 @@ export interface Import {
 }
 
 /**
- * Inserts CSV records into a table and returns their number. Values are inserted as text, and
- * column affinity converts them. A missing table is created, with column names from the first
- * record.
+ * Inserts CSV records into a table, and returns how many were inserted. Values are sent as text,
+ * and SQLite converts them according to the column types. If the table does not exist, it is
+ * created with the column names in the first record.
  *
  * @throws {QuorliteError} naming the line that failed; the records before it are inserted
  */

@@ -1,4 +1,4 @@
-/** SQLite's keywords (https://sqlite.org/lang_keywords.html), without those that people never type. */
+/** Common SQLite keywords, for tab completion (https://sqlite.org/lang_keywords.html). */
 export const KEYWORDS: readonly string[] = `
   ABORT ADD AFTER ALL ALTER ALWAYS ANALYZE AND AS ASC AUTOINCREMENT BEFORE BEGIN BETWEEN BY CASCADE
   CASE CAST CHECK COLLATE COLUMN COMMIT CONFLICT CONSTRAINT CREATE CROSS CURRENT_DATE CURRENT_TIME

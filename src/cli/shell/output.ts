@@ -10,7 +10,11 @@ export class Output {
   /** The progress bar to erase before writing to standard output. */
   progress: Pick<Progress, 'clear'> | null = null;
   #descriptor: number | null = null;
-  /** State of `.once`: `next` while that command runs, `last` until the following result ends. */
+  /**
+   * When output to the file ends. `closed` means only when `close()` is called. The `.once` command
+   * sets `next`, which becomes `last` when `.once` itself finishes. In the state `last`, the file
+   * is closed after one more statement or command.
+   */
   #until: 'closed' | 'next' | 'last' = 'closed';
   readonly #write: (text: string | Uint8Array) => void;
 
@@ -19,7 +23,7 @@ export class Output {
     this.#write = write;
   }
 
-  /** @throws {QuorliteError} `disk` when the file cannot be written */
+  /** Writes to the current output. @throws {QuorliteError} `disk` if the file cannot be written */
   write(text: string | Uint8Array): void {
     if (this.#descriptor === null) {
       this.progress?.clear();
@@ -39,13 +43,16 @@ export class Output {
     if (isOnce) this.#until = 'next';
   }
 
-  /** Called after each statement or command, including the `.once` that opened the file. */
+  /**
+   * Ends a `.once` redirection when its one result has been written. Must be called after every
+   * statement or command, including `.once` itself.
+   */
   next(): void {
     if (this.#until === 'last') this.close();
     else if (this.#until === 'next') this.#until = 'last';
   }
 
-  /** Goes back to the standard output. */
+  /** Closes the output file, if any, and switches back to standard output. */
   close(): void {
     if (this.#descriptor !== null) closeSync(this.#descriptor);
     this.#descriptor = null;

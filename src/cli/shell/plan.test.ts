@@ -80,7 +80,7 @@ test('ScriptPlan sends an explicit transaction as one request', () => {
   assert.deepEqual(plan(['BEGIN', 'COMMIT']), []);
 });
 
-test('ScriptPlan bounds batches by statements, reads and length', () => {
+test('ScriptPlan limits the statement count, read count and SQL length of a batch', () => {
   const many = (count: number, sql: string): readonly string[] =>
     Array.from({ length: count }, () => sql);
   const sizes = (requests: readonly string[]): readonly number[] =>

@@ -12,7 +12,7 @@ export interface PlacedStatement {
   readonly line: number;
 }
 
-/** One request to make. */
+/** Statements that the shell sends to the cluster in one request. */
 export type PlannedRequest =
   /** Independent statements that are sent together for speed. */
   | { readonly kind: 'batch'; readonly statements: readonly PlacedStatement[] }
@@ -43,7 +43,7 @@ export type StatementRole = 'write' | 'read' | 'alone' | 'begin' | 'commit' | 'r
 const STATEMENTS_MAX = 500;
 /** Maximum length of the SQL in one batch, in UTF-16 code units. */
 const LENGTH_MAX = 256 * 1024;
-/** Maximum reads per batch. It is lower because all their rows arrive in one response. */
+/** Maximum number of queries per batch. It is low because all their rows arrive in one response. */
 const READS_MAX = 50;
 
 /** Statements that behave differently, or do not work, inside a transaction. */
@@ -103,7 +103,7 @@ export class ScriptPlan {
   }
 
   /**
-   * Ends the script.
+   * Ends the script, and returns the requests that still have to be sent.
    *
    * @throws {ScriptError} when a transaction is still waiting for its COMMIT
    */
@@ -164,7 +164,7 @@ export function roleOf(sql: string): StatementRole {
   return READS.has(first) ? 'read' : 'write';
 }
 
-/** Strings, names in quotes, comments, parentheses and words. */
+/** Matches SQL tokens: strings, quoted identifiers, comments, parentheses and words. */
 const TOKENS = /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|--.*|\/\*[^]*?\*\/|[()]|[a-z_]\w*/gi;
 const VERBS = /^(?:select|values|insert|replace|update|delete)$/i;
 

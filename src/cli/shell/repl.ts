@@ -7,7 +7,7 @@ import { complete, type Completion } from './complete.ts';
 import { openHistory } from './history.ts';
 import type { TypedLines } from './typed-lines.ts';
 
-/** Continuation prompts, by the kind of construct that is still open. */
+/** Prompts for the next line of unfinished input, keyed by what is unfinished, such as a string. */
 const CONTINUATION = {
   statement: '...> ',
   trigger: 'trigger.> ',
@@ -34,9 +34,9 @@ export class Repl {
   readonly #options: ReplOptions;
   readonly #terminal: Interface;
   readonly #history = openHistory(process.env);
-  /** The lines of the statement that is not complete. */
+  /** The lines typed so far for the current, unfinished statement. */
   readonly #typed: string[] = [];
-  /** Lines that came while a statement was running. */
+  /** Lines that the user entered while a statement was running. They run next. */
   readonly #waiting: string[] = [];
   /** Cancels the running statement or command; null when idle. */
   #running: AbortController | null = null;
@@ -83,7 +83,7 @@ export class Repl {
     for (let line = this.#waiting.shift(); line !== undefined; line = this.#waiting.shift()) {
       this.#running = new AbortController();
       try {
-        await this.#watch(line, this.#running.signal);
+        await this.#runLine(line, this.#running.signal);
       } catch (error) {
         onError(error);
         if (shell.session.plan.begin !== null) {
@@ -104,19 +104,20 @@ export class Repl {
   #remember(line: string): void {
     const { pending } = this.#options.lines;
     this.#typed.push(line);
-    // Joining lines would extend a `--` comment or change the content of a multi-line string.
+    // In some cases the lines must stay separate. Joining them would change a multi-line string, or
+    // make the following lines part of a `--` comment.
     const isOpen = pending === 'string' || pending === 'name' || pending === 'comment';
-    if (isOpen || line.includes('--')) this.#forget();
+    if (isOpen || line.includes('--')) this.#rememberSeparately();
     else if (pending === null) this.#history.add(this.#typed.splice(0));
   }
 
   /** Adds the pending lines to the history as separate entries. */
-  #forget(): void {
+  #rememberSeparately(): void {
     for (const line of this.#typed.splice(0)) this.#history.add([line]);
   }
 
   /** Runs a line, and shows the elapsed time if it is slow. */
-  async #watch(line: string, signal: AbortSignal): Promise<void> {
+  async #runLine(line: string, signal: AbortSignal): Promise<void> {
     const { shell, lines } = this.#options;
     const { session } = shell;
     const progress = new Progress(process.stderr, null);
@@ -154,7 +155,7 @@ export class Repl {
     this.#terminal.write(null, { ctrl: true, name: 'e' });
     this.#terminal.write(null, { ctrl: true, name: 'u' });
     this.#options.lines.restart();
-    this.#forget();
+    this.#rememberSeparately();
     this.#prompt();
   }
 
@@ -164,7 +165,7 @@ export class Repl {
     this.#terminal.setPrompt(
       pending === null ? start : CONTINUATION[pending].padStart(start.length),
     );
-    // Preserve the cursor position in text that was typed ahead.
+    // `true` keeps the cursor where it is, in case the user has already started typing a line.
     this.#terminal.prompt(true);
   }
 }

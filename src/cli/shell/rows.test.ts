@@ -18,7 +18,7 @@ const cities: RowSet = {
   ],
 };
 
-test('formatRows() draws a table with numbers to the right', () => {
+test('formatRows() draws a table with right-aligned numbers', () => {
   assert.equal(
     format(cities, 'table'),
     [
@@ -34,7 +34,7 @@ test('formatRows() draws a table with numbers to the right', () => {
   );
 });
 
-test('formatRows() draws the columns of a table without rows', () => {
+test('formatRows() draws only the header if there are no rows', () => {
   const expected = '+---+\n| a |\n+---+\n';
   assert.equal(format({ columns: ['a'], rows: [] }, 'table'), expected);
   assert.equal(format({ columns: [], rows: [] }, 'table'), '');
@@ -127,7 +127,7 @@ test('formatRows() writes lists, literals and statements', () => {
   assert.equal(format(blob, 'csv', { headers: false, blobArrays: true }), '[1 255]\n');
 });
 
-test('formatRows() draws a query plan as a tree, and other rows that look like one', () => {
+test('formatRows() draws a query plan as a tree, even if a row is its own parent', () => {
   const columns = ['id', 'parent', 'notused', 'detail'];
   const steps = [
     [2n, 0n, 0n, 'A'],

@@ -10,7 +10,10 @@ export interface RowFormat {
   readonly headers: boolean | null;
   /** The text printed for NULL; null uses the default of the mode. */
   readonly nullText: string | null;
-  /** Column widths. A width of 0 or none fits the content; a negative width aligns right. */
+  /**
+   * Column widths. If a width is 0 or missing, the column is as wide as its content. A negative
+   * width aligns the column to the right.
+   */
   readonly widths: readonly number[];
   /** The table name used in `insert` mode. */
   readonly table: string;
@@ -29,7 +32,9 @@ export const PLAIN: Omit<RowFormat, 'mode'> = {
   colours: false,
 };
 
-/** `rows` as text that ends with a line break; empty when there is nothing to show. */
+/**
+ * Formats rows as text that ends with a line break. The text is empty if nothing is to be shown.
+ */
 export function formatRows(rows: RowSet, format: RowFormat): string {
   if (rows.columns.length === 0) return '';
   switch (format.mode) {
@@ -102,7 +107,7 @@ function formatJson({ columns, rows }: RowSet): string {
   return `[${objects.join(',\n')}]\n`;
 }
 
-/** One `name = value` per line, names aligned, a blank line between rows. */
+/** Formats each value on its own line as `name = value`, with a blank line between rows. */
 function formatLines({ columns, rows }: RowSet, { nullText, blobArrays }: RowFormat): string {
   const names = columns.map((name) => visible(name));
   const width = Math.max(...names.map(displayWidth));
@@ -132,7 +137,8 @@ function isPlan({ columns }: RowSet): boolean {
 function formatPlan({ rows }: RowSet): string {
   const steps = rows.map(([id, parent, , detail = null], at) => ({ id, parent, detail, at }));
   const under = (parent: Cell | undefined, after: number, indent: string): string => {
-    // Children follow their parent. Requiring this avoids cycles in rows that only resemble a plan.
+    // In a real plan, children come after their parent, so search only the later rows. This
+    // prevents endless recursion if an ordinary query happens to have the same column names.
     const parts = steps.filter((step) => step.at > after && step.parent === parent);
     const lines = parts.map(({ id, detail, at }) => {
       const isLast = at === parts.at(-1)?.at;

@@ -14,7 +14,7 @@ export interface RunnerSettings {
   readonly onFailure: (error: ScriptError) => void;
 }
 
-/** Makes requests one after the other, and stops at the first statement that fails. */
+/** Sends a script's requests to the cluster, and reports each statement's result or error. */
 export class Runner {
   readonly #settings: RunnerSettings;
   /** The number of successful statements. */
@@ -41,7 +41,7 @@ export class Runner {
     }
   }
 
-  /** @throws {QuorliteError} `sql` when it fails */
+  /** Runs one query and returns its rows. @throws {QuorliteError} `sql` if the query fails */
   async rowsOf(sql: string): Promise<RowSet> {
     const { connection, settings } = this.#settings;
     const [outcome] = await connection.run([sql], { ...settings(), transaction: false });
@@ -81,7 +81,7 @@ export class Runner {
     );
   }
 
-  /** Runs statements of which none is expected to fail. */
+  /** Runs statements as one request. Reports the first error, if any, and does not retry. */
   async #runAll(statements: readonly PlacedStatement[], transaction: boolean): Promise<void> {
     const outcomes = await this.#request(statements, transaction);
     const failed = firstFailure(outcomes, statements.length);

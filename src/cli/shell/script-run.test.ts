@@ -10,11 +10,11 @@ import { Session } from './session.ts';
 
 /** A fake cluster that rejects statements containing FAIL. */
 class FakeCluster implements Connection {
-  /** The received requests: `tx` (atomic) or `one`, followed by the statements. */
+  /** One line per received request: `tx` for a transaction or else `one`, then the statements. */
   readonly requests: string[] = [];
   /** Statements that took effect. */
   readonly applied: string[] = [];
-  /** Fails the request with this number, counted from 1. */
+  /** If set, the request with the given number (counted from 1) throws `error`. */
   lost: { readonly request: number; readonly error: QuorliteError } | null = null;
 
   async run(
@@ -87,7 +87,7 @@ test('runScript() batches consecutive statements into one transaction', async ()
   assert.deepEqual(cluster.requests, ['tx INSERT 1; INSERT 2; INSERT 3;']);
 });
 
-test('runScript() loads a dump of sqlite3', async () => {
+test('runScript() loads a dump created by the sqlite3 shell', async () => {
   const dump = 'PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCREATE;\nINSERT;\nCOMMIT;\n';
   const { cluster } = await run(dump);
   assert.deepEqual(cluster.requests, ['one PRAGMA foreign_keys=OFF;', 'tx CREATE; INSERT;']);

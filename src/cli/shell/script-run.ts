@@ -26,8 +26,8 @@ export interface Script {
 /**
  * Runs a script up to its end, a `.quit`, or its first error.
  *
- * @throws {QuorliteError} `sql`, with the script and the line of the statement that failed;
- *   later statements are not applied
+ * @throws {QuorliteError} `sql`, with the script name and line number of the failed statement.
+ *   Later statements are not applied.
  */
 export async function runScript(session: Session, script: Script): Promise<void> {
   const reader = new ScriptReader();

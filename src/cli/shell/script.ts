@@ -9,7 +9,7 @@ export class ScriptReader {
   #line = 1;
   #length = 0;
 
-  /** Takes the next piece; returns the statements that it completes. */
+  /** Adds the next chunk of the script, and returns the statements that are now complete. */
   push(text: string): readonly PlacedStatement[] {
     for (let at = text.indexOf('\n'); at >= 0; at = text.indexOf('\n', at + 1)) {
       this.#breaks.push(this.#length + at);
@@ -20,13 +20,13 @@ export class ScriptReader {
       .map(({ text: sql, start }) => ({ sql, line: this.#lineAt(start) }));
   }
 
-  /** Ends the script; the last statement may lack its semicolon. */
+  /** Ends the script. Returns the last statement if it had no semicolon, and otherwise null. */
   finish(): PlacedStatement | null {
     const last = this.#splitter.finish();
     return last === null ? null : { sql: last.text, line: this.#lineAt(last.start) };
   }
 
-  /** Returns the construct that is still open, such as a string; null between statements. */
+  /** Returns what is unfinished at the end of the input, such as a string. Null if nothing is. */
   pending(): ReturnType<StatementSplitter['pending']> {
     return this.#splitter.pending();
   }

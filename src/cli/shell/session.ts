@@ -11,13 +11,13 @@ const BEGUN = 'The following statements run as one transaction when you COMMIT';
 
 /** The on/off settings of a session. */
 export interface Switches {
-  /** A script stops at its first error. */
+  /** Whether a script stops at its first error. */
   bail: boolean;
-  /** The rowid of the last INSERT is shown. */
+  /** Whether to print the last inserted rowid after each write. */
   changes: boolean;
-  /** Statements are shown before they run. */
+  /** Whether to print each statement before it runs. */
   echo: boolean;
-  /** The query plan of each statement is shown before it runs. */
+  /** Whether to print the query plan of each statement before it runs. */
   eqp: boolean;
   timer: boolean;
 }
@@ -29,7 +29,7 @@ export interface SessionSettings {
   readonly level: ReadLevel;
   readonly format: RowFormat;
   readonly timeoutMs: number;
-  /** See `RequestSettings`. */
+  /** Whether Ctrl-C cancels and rolls back a running write. Costs one extra request per write. */
   readonly stopsWrites: boolean;
   /** Formats the "rows affected" message. If null, no such message is printed. */
   readonly describe: ((rowsAffected: number) => string) | null;
@@ -77,7 +77,8 @@ export class Session {
   /** Adds the next statement of a script, and runs any requests that are ready. */
   async add(statement: PlacedStatement): Promise<void> {
     const { echo, eqp } = this.is;
-    // Flush first, so that the echo or query plan appears directly above this statement's rows.
+    // Run the pending statements first, so that their results are printed before this statement's
+    // echo or query plan.
     if (echo || eqp) await this.flush();
     if (echo) this.write(`${statement.sql}\n`);
     if (eqp && /^(?:read|write)$/.test(roleOf(statement.sql))) {
@@ -95,7 +96,7 @@ export class Session {
     await this.#runAll(this.plan.flush());
   }
 
-  /** Ends a script. */
+  /** Runs the remaining statements of a script. Throws if a transaction is still open. */
   async finish(): Promise<void> {
     await this.#runAll(this.plan.finish());
   }

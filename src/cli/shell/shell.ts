@@ -39,7 +39,7 @@ export async function shell(options: ShellOptions, url: string | null): Promise<
 async function runTerminal(shell: Shell): Promise<void> {
   const { session, client } = shell;
   process.stdout.write(
-    `Connected to ${client.port.nodes.join(', ')}. End statements with ; or see .help\n`,
+    `Connected to ${client.port.nodes.join(', ')}. End statements with ";". Type .help for help.\n`,
   );
   const prompt = (): string => {
     const place = client.database === 'main' ? 'quorlite' : `quorlite ${client.database}`;

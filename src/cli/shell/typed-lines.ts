@@ -13,7 +13,7 @@ export class TypedLines {
     this.#endsWithLine = endsWithLine;
   }
 
-  /** The construct that is still open, such as a string; null between statements. */
+  /** What the user has started but not finished, such as a string. Null between statements. */
   get pending(): ReturnType<ScriptReader['pending']> {
     return this.#reader.pending();
   }

@@ -4,7 +4,7 @@
  */
 const graphemes = new Intl.Segmenter('en', { granularity: 'grapheme' });
 
-/** First and last code points of the wide blocks of EastAsianWidth.txt, without emoji. */
+/** Code point ranges of double-width characters, from Unicode's EastAsianWidth.txt. No emoji. */
 const WIDE: readonly (readonly [first: number, last: number])[] = [
   [0x1100, 0x115f],
   [0x2e80, 0x303e],
@@ -24,7 +24,7 @@ const WIDE: readonly (readonly [first: number, last: number])[] = [
   [0x20000, 0x3fffd],
 ];
 
-/** How many columns `text`, without control characters, takes. */
+/** Returns the width of `text` in terminal columns. It must not contain control characters. */
 export function displayWidth(text: string): number {
   if (/^[\x20-\x7e]*$/.test(text)) return text.length;
   let width = 0;

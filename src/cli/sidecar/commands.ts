@@ -24,12 +24,12 @@ export function addSidecarCommands(program: Command, onExit: (code: number) => v
     program,
     {
       name: 'sidecar-resume',
-      summary: 'Resume replication of a table that a sidecar has stopped.',
+      summary: 'Resume a table that a sidecar has stopped replicating.',
       notes:
         "--keep cluster saves a copy of the local table, and takes the cluster's definition and\n" +
         'rows. --keep local gives all nodes the local definition; if the table was dropped\n' +
         'here, they drop it too.\n',
-      argument: { name: '<name>', about: 'the stopped table, index, view or trigger' },
+      argument: { name: '<name>', about: 'the table, index, view or trigger to resume' },
       options: resumeOptions,
       envPrefix: 'QUORLITE_',
       run: async (options, name) => (await import('./sidecar.ts')).resumeTable(options, name ?? ''),
@@ -46,7 +46,7 @@ export function addSidecarCommands(program: Command, onExit: (code: number) => v
         '-db-path -node-id -bind -bootstrap -raft-path -shards ' +
         '-bind-pane -replicate -verbose -cleanup',
       notes:
-        'Requests to the control pane need the variable AUTH_KEY as their Authorization header.\n' +
+        'Admin API requests (-bind-pane) must send $AUTH_KEY as their Authorization header.\n' +
         'Set options of quorlite sidecar in the environment, such as QUORLITE_CLUSTER_SECRET.\n' +
         'See docs/sidecar.md.\n',
       run: async (all) => (await import('../marmot/marmot.ts')).marmot(all),

@@ -38,7 +38,7 @@ export const sidecarOptions: OptionTable<SidecarOptions> = {
   }),
   shards: option(count({ min: 1, max: SHARDS_MAX }), {
     group,
-    about: 'number of replication groups for rows; transactions stay atomic only with 1',
+    about: 'number of shards to spread rows over; transactions stay atomic only with one shard',
     default: '1',
   }),
   sink: optional(text('url'), {
@@ -47,7 +47,7 @@ export const sidecarOptions: OptionTable<SidecarOptions> = {
   }),
   transactionRows: option(count({ min: 5000, max: 10_000_000 }), {
     group,
-    about: 'apply transactions with more rows than this in parts, to release the write lock',
+    about: 'split incoming transactions with more rows than this, so local writes are not blocked',
     default: '100000',
   }),
   cleanup: option(flag(), {
@@ -56,8 +56,9 @@ export const sidecarOptions: OptionTable<SidecarOptions> = {
     default: 'false',
   }),
   ...serveOptions,
-  // Slower than the defaults of `serve`: the application never waits for an election, and fewer
-  // heartbeats use less CPU. A leader whose process dies is replaced before the election timeout.
+  // These intervals are longer than in `serve`, because fewer heartbeats use less CPU. A slow
+  // election does not block the application, which writes to its own file. Also, if the leader's
+  // process dies, its connections close and an election starts without waiting for the timeout.
   electionTimeout: withDefault(serveOptions.electionTimeout, '3s'),
   heartbeat: withDefault(serveOptions.heartbeat, '1s'),
 };

@@ -17,7 +17,11 @@ export async function sidecar(options: SidecarOptions): Promise<number> {
   return await runNode({ ...settings, sidecar: sidecarOf(options, logger) }, () => {});
 }
 
-/** Creates the sidecar, which checks and locks the file. @throws {QuorliteError} if that fails */
+/**
+ * Creates the sidecar, which checks and locks the application's SQLite file.
+ *
+ * @throws {QuorliteError} if the file cannot be used, or this node is a witness
+ */
 export function sidecarOf(options: SidecarOptions, logger: Logger): Sidecar {
   const { include, exclude, shards, sink, transactionRows } = options;
   if (options.role === 'witness') {
@@ -37,7 +41,7 @@ export async function cleanUpFile(options: SidecarOptions): Promise<number> {
   return 0;
 }
 
-/** `quorlite sidecar-resume`. */
+/** `quorlite sidecar-resume`: resumes replication of a table. Resolves with the exit code. */
 export async function resumeTable(options: ResumeOptions, name: string): Promise<number> {
   if (options.keep === null)
     throw new QuorliteError(
@@ -53,7 +57,7 @@ export async function resumeTable(options: ResumeOptions, name: string): Promise
   return 0;
 }
 
-/** The application's file. @throws {QuorliteError} `configuration` when none is given */
+/** Returns the path given with `--db`. @throws {QuorliteError} `configuration` if it is missing */
 export function pathOf({ db }: { readonly db: string | null }): string {
   if (db !== null) return db;
   throw new QuorliteError(

@@ -32,7 +32,7 @@ const LIST: CommandSpec<ClusterOptions> = {
 const REMOVE: CommandSpec<ClusterOptions> = {
   ...COMMON,
   name: 'remove',
-  summary: 'Remove a user with its tokens.',
+  summary: 'Remove a user and revoke their tokens.',
   options: clusterOptions,
   run: change((users, name) => users.remove(name)),
 };
@@ -60,8 +60,8 @@ const TOKEN_COMMANDS: readonly CommandSpec<ClusterOptions>[] = [
   {
     ...COMMON,
     name: 'add',
-    summary: 'Create a token, and print it once.',
-    notes: 'Applications send it instead of a name and a password: Authorization: Bearer TOKEN.\n',
+    summary: 'Create and print a token. It cannot be shown again.',
+    notes: 'Applications send "Authorization: Bearer TOKEN" instead of a name and password.\n',
     second: TOKEN,
     options: clusterOptions,
     run: async (options, name, token) =>

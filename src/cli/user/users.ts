@@ -77,7 +77,7 @@ export function describeUser(user: UserInfo): string {
 
 /**
  * Converts `--allow`, `--db` and `--tables` to a permission update. `--allow none` also revokes
- * permissions in nested scopes.
+ * more specific permissions. For example, revoking access to a database includes its tables.
  *
  * @throws {QuorliteError} `configuration` for `--tables` without `--db` or `--db` without `--allow`
  */

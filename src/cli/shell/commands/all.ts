@@ -12,7 +12,7 @@ const quit: Omit<DotCommand, 'name'> = {
   },
 };
 
-/** All commands, in the order of their names. */
+/** All dot commands, sorted by name. */
 export const COMMANDS: readonly DotCommand[] = [
   ...CLUSTER_COMMANDS,
   ...DISPLAY_COMMANDS,
@@ -40,7 +40,7 @@ export const ABSENT: Shell['absent'] = {
   '.separator': 'use .mode csv, tabs or list',
   '.fullschema': 'use .schema',
   '.explain': 'use .eqp on, or EXPLAIN QUERY PLAN before a statement',
-  '.parameter': 'write values into the statement',
+  '.parameter': 'the shell has no parameters; write the values directly in the SQL',
 };
 
 function help({ session, commands }: Shell, [word = '']: readonly string[]): void {

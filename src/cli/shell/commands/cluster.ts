@@ -4,7 +4,7 @@ import { saveFile } from '../../../api/save-file.ts';
 import type { HttpPort } from '../../../client/http-port.ts';
 import { outline } from '../outline.ts';
 import { formatRows } from '../rows.ts';
-import { type DotCommand, refusal, type Shell, wholeOf } from './command.ts';
+import { type DotCommand, refusal, type Shell, joinArguments } from './command.ts';
 
 const ASK_MS = 10_000;
 
@@ -49,13 +49,13 @@ export const CLUSTER_COMMANDS: readonly DotCommand[] = [
   {
     name: '.expvar',
     usage: '[KEY]',
-    about: 'Show the counters of the node',
+    about: 'Show the internal statistics of the node, or only those under KEY',
     run: showDocument('/debug/vars'),
   },
   {
     name: '.extensions',
     usage: '',
-    about: 'Show the extensions of SQLite that are loaded',
+    about: 'Show the loaded SQLite extensions',
     run: async ({ session, client }) => {
       const status = await client.port.administration.status();
       const { extensions } = status as { readonly extensions?: { readonly names?: string[] } };
@@ -96,7 +96,7 @@ export const CLUSTER_COMMANDS: readonly DotCommand[] = [
     usage: 'NODE',
     about: 'Remove NODE from the cluster permanently',
     run: async ({ client }, args) => {
-      await client.port.administration.remove(wholeOf(args, '.remove', 'a node id'));
+      await client.port.administration.remove(joinArguments(args, '.remove', 'a node id'));
     },
   },
   {
@@ -104,7 +104,7 @@ export const CLUSTER_COMMANDS: readonly DotCommand[] = [
     usage: 'FILE',
     about: 'Save diagnostics from all nodes to FILE',
     run: async ({ client: { port } }, args) => {
-      const file = wholeOf(args, '.sysdump', 'a file');
+      const file = joinArguments(args, '.sysdump', 'a file');
       await port.discover();
       await saveFile(file, Readable.from(diagnose(port), { objectMode: false }));
     },

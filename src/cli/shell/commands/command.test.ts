@@ -32,7 +32,7 @@ test('a command can be shortened to a unique prefix', async () => {
   assert.deepEqual(fake.server.seen, []);
 });
 
-test('.help shows every command once, or those with a word', async () => {
+test('.help shows every command once, or only those that mention a given word', async () => {
   await using fake = await FakeShell.start(() => DONE);
   const names: readonly string[] = (await fake.run('.help')).match(/^\.\w+/gm) ?? [];
   const rqlite =
@@ -50,7 +50,7 @@ test('.help shows every command once, or those with a word', async () => {
   );
 });
 
-test('settings change what is shown, and .show shows them', async () => {
+test('dot commands change the shell settings, and .show lists them', async () => {
   await using fake = await FakeShell.start(() => DONE);
   const lines = ['.mode insert t', '.headers off', '.nullvalue -', '.width 3 -4', '.timeout 5m'];
   for (const line of [...lines, '.timer on', '.blobarray on', '.eqp off']) await fake.run(line);

@@ -15,11 +15,11 @@ export interface Shell {
   isOver: boolean;
 }
 
-/** A command that begins with a dot. */
+/** A shell command that begins with a dot, such as `.tables`. */
 export interface DotCommand {
   /** The name, including the leading dot. */
   readonly name: string;
-  /** Its arguments, as the help shows them. */
+  /** The argument syntax that `.help` shows, such as `[FILE]`. */
   readonly usage: string;
   readonly about: string;
   /** Arguments offered by tab completion. */
@@ -70,7 +70,7 @@ export function argumentsOf(line: string): readonly string[] {
 }
 
 /** Joins the arguments into one, such as a file name with spaces. Throws if there are none. */
-export function wholeOf(args: readonly string[], command: string, what: string): string {
+export function joinArguments(args: readonly string[], command: string, what: string): string {
   if (args.length === 0) throw refusal(`Cannot run ${command}: specify ${what}`);
   return args.join(' ');
 }

@@ -3,7 +3,7 @@ import { ROW_MODES } from '../../options.ts';
 import { duration, durationText, ValueError } from '../../options/value.ts';
 import type { RowFormat } from '../rows.ts';
 import type { Session, Switches } from '../session.ts';
-import { choose, type DotCommand, refusal, type Shell, wholeOf } from './command.ts';
+import { choose, type DotCommand, refusal, type Shell, joinArguments } from './command.ts';
 
 const ON_OFF = ['on', 'off'] as const;
 const TIMEOUT = duration({ min: '100ms', max: '1h' });
@@ -38,7 +38,7 @@ export const DISPLAY_COMMANDS: readonly DotCommand[] = [
   toggle('changes', 'Show or set whether the last insert ID is shown after writes'),
   toggle('echo', 'Show or set whether statements are shown before they run'),
   toggle('eqp', 'Show or set whether the query plan of each statement is shown'),
-  toggle('timer', 'Show or set whether the time of each request is shown'),
+  toggle('timer', 'Show or set whether the duration of each request is shown'),
   {
     ...switchOf('.blobarray', 'Show or set whether BLOBs are shown as arrays of bytes'),
     run: ({ session }, [word]) => {
@@ -88,7 +88,7 @@ export const DISPLAY_COMMANDS: readonly DotCommand[] = [
   {
     name: '.width',
     usage: '[NUMBER…]',
-    about: 'Set the widths of columns; 0: as wide as needed, negative: aligned to the right',
+    about: 'Set column widths; 0 fits the content, and a negative width aligns right',
     run: ({ session }, args) => {
       const widths = args.map(Number);
       if (!widths.every((width) => Number.isInteger(width) && Math.abs(width) <= 10_000)) {
@@ -106,7 +106,7 @@ export const DISPLAY_COMMANDS: readonly DotCommand[] = [
   {
     name: '.output',
     usage: '[FILE]',
-    about: 'Send further output to FILE, or to the terminal',
+    about: 'Send further output to FILE, or back to the terminal if FILE is omitted',
     run: sendTo(false),
   },
   { name: '.once', usage: 'FILE', about: 'Send the next result to FILE', run: sendTo(true) },
@@ -167,7 +167,7 @@ function setTimeLimit({ session }: Shell, [text]: readonly string[]): void {
 
 function sendTo(isOnce: boolean): DotCommand['run'] {
   return ({ session }, args) => {
-    if (args.length === 0 && isOnce) wholeOf(args, '.once', 'a file');
+    if (args.length === 0 && isOnce) joinArguments(args, '.once', 'a file');
     const file = args.join(' ');
     if (file.startsWith('|')) throw refusal('Cannot send output to a program: name a file');
     session.output.open(file === '' || file === 'stdout' ? null : file, isOnce);

@@ -9,7 +9,7 @@ import { loadFile } from '../../load/file.ts';
 import { Progress } from '../../progress.ts';
 import { importCsv } from '../import.ts';
 import { runScript } from '../script-run.ts';
-import { type DotCommand, refusal, runDotCommand, type Shell, wholeOf } from './command.ts';
+import { type DotCommand, refusal, runDotCommand, type Shell, joinArguments } from './command.ts';
 
 /** Commands that read and write files. */
 export const FILE_COMMANDS: readonly DotCommand[] = [
@@ -18,7 +18,7 @@ export const FILE_COMMANDS: readonly DotCommand[] = [
     usage: 'FILE',
     about: 'Run the statements and commands of FILE',
     run: async (shell, args) => {
-      await runFile(shell, wholeOf(args, '.read', 'a file'));
+      await runFile(shell, joinArguments(args, '.read', 'a file'));
     },
   },
   {
@@ -32,7 +32,7 @@ export const FILE_COMMANDS: readonly DotCommand[] = [
     usage: 'FILE',
     about: 'Save the database as a SQLite file',
     run: async (shell, args) => {
-      await saveTo(shell, {}, wholeOf(args, '.backup', 'a file'));
+      await saveTo(shell, {}, joinArguments(args, '.backup', 'a file'));
       shell.session.write('backup file written successfully\n');
     },
   },
@@ -60,7 +60,7 @@ export const FILE_COMMANDS: readonly DotCommand[] = [
     usage: 'FILE',
     about: 'Replace the database with a SQLite file, or execute an SQL dump',
     run: async ({ session, client }, args) => {
-      await loadFile(client.port, wholeOf(args, '.restore', 'a file'));
+      await loadFile(client.port, joinArguments(args, '.restore', 'a file'));
       session.write('Database restored successfully.\n');
     },
   },
@@ -69,13 +69,13 @@ export const FILE_COMMANDS: readonly DotCommand[] = [
     usage: 'FILE',
     about: 'Load a SQLite file into a cluster of one node',
     run: async ({ session, client }, args) => {
-      await client.port.boot(piecesOf(wholeOf(args, '.boot', 'a file')));
+      await client.port.boot(piecesOf(joinArguments(args, '.boot', 'a file')));
       session.write('Node booted successfully.\n');
     },
   },
 ];
 
-/** Saves the database. Ctrl-C leaves no partial file. */
+/** Writes a backup of the current database to `target`. Ctrl-C leaves no partial file behind. */
 export function saveTo(
   { session: { signal }, client }: Shell,
   options: BackupOptions,

@@ -1,5 +1,5 @@
 import { literal } from '../cell.ts';
-import { type DotCommand, refusal, type Shell, wholeOf } from './command.ts';
+import { type DotCommand, refusal, type Shell, joinArguments } from './command.ts';
 
 /** An SQL condition that excludes the internal objects of quorlite and SQLite. */
 export const VISIBLE: string =
@@ -63,5 +63,5 @@ async function use({ session, client }: Shell, args: readonly string[]): Promise
   if (session.plan.begin !== null) {
     throw refusal('Cannot change the database: end the transaction first');
   }
-  await client.use(wholeOf(args, '.use', 'a database'));
+  await client.use(joinArguments(args, '.use', 'a database'));
 }
