@@ -6,7 +6,7 @@ import { readTyped } from '../result/typed-reader.ts';
 
 const FORMAT = formatToNumber({ ...PLAIN_FORMAT, protocol: 'typed' });
 
-/** A statement with its values. */
+/** An SQL statement, followed by the values of its parameters. */
 export type Change = readonly [sql: string, ...values: Value[]];
 
 /** Runs a query and returns its first value, or its error message. */

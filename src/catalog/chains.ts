@@ -8,7 +8,7 @@ import type { Member } from '../raft/config.ts';
 import type { Change } from './ask.ts';
 import type { CatalogTable, Records } from './records.ts';
 
-/** Timeout for storing layouts. It is short because layouts quickly become outdated. */
+/** Timeout for storing chain layouts. It is short because a layout quickly becomes outdated. */
 const SAVE_MS = 2000;
 
 const SCHEMA = 'CREATE TABLE IF NOT EXISTS chains (id INTEGER PRIMARY KEY, layout TEXT NOT NULL)';
@@ -16,7 +16,10 @@ const SAVE = `INSERT INTO chains VALUES (?, ?) ON CONFLICT DO UPDATE SET layout 
               WHERE layout ->> 'revision' = (excluded.layout ->> 'revision') - 1`;
 const PRUNE = 'DELETE FROM chains WHERE id NOT IN (SELECT id FROM databases)';
 
-/** Returns the databases in `records` that use chain replication, with their local layouts. */
+/**
+ * Returns the databases that use chain replication, each with its chain layout as stored in this
+ * node's copy of the catalog.
+ */
 export async function readChains(
   table: CatalogTable,
   { databases }: Records,
@@ -67,7 +70,8 @@ export function checkNames(
 export function checkMinimum(given: Partial<ChainPolicy>, cluster: readonly Member[]): void {
   const policy = { ...DEFAULT_POLICY, ...given };
   const nodes = cluster.filter(holdsData);
-  // The zones are not chosen yet, so assume all of them to get an upper bound.
+  // If the policy gives only a number of zones, it is not yet known which zones will be used. Count
+  // the nodes of all zones, which gives an upper bound for the chain length.
   const isChosen = policy.zones.length === 0 && policy.zoneCount > 0;
   const widest = isChosen ? { ...policy, zoneCount: nodes.length } : policy;
   const { length } = place(widest, { key: '', nodes, healthy: nodes, members: [] });

@@ -34,12 +34,12 @@ const FIND_MS = 5000;
 const RETRY_MS = 500;
 
 /**
- * A replacement database starts this far above the old one's log index, so that reads waiting for
- * any index of the old database can complete.
+ * When a database is replaced, the new log starts this far above the old log's index. A client may
+ * still ask to read at an index of the old database, and would otherwise wait for it in vain.
  */
 const INDEX_GAP = 1_000_000_000;
 
-/** Manages the databases listed in the catalog. Each is backed by a group on this node. */
+/** Manages the databases listed in the catalog. Each one is backed by a replication group. */
 export class NodeDatabases implements Databases {
   readonly users: CatalogUsers;
   readonly #clock: Clock;
@@ -56,8 +56,9 @@ export class NodeDatabases implements Databases {
   #chains: ChainCatalog['records'] = new Map();
   #cleaning: Cleaning | null = null;
   #upkeep: Upkeep | null = null;
-  /** The running catalog read, and the next one, which all callers in the meantime share. */
+  /** Resolves when the catalog read that is in progress has ended. It never rejects. */
   #reading: Promise<void> = Promise.resolve();
+  /** The queued catalog read, or null. All callers that arrive before it starts share it. */
   #next: Promise<void> | null = null;
 
   constructor({
@@ -89,7 +90,7 @@ export class NodeDatabases implements Databases {
     const parts = { node, table, followed: this.#followed, catchUp, making: new Set<number>() };
     this.#parts = parts;
     this.#hadCatalog = catalog.status().appliedIndex > 0 || node.hadEmptyCatalog;
-    // A witness has no data, so it can neither create databases nor clean up after others.
+    // A witness stores no data, so it takes no part in cleaning up unfinished databases.
     this.#cleaning = node.isWitness ? null : new Cleaning(parts, this.#logger);
     this.#upkeep = new Upkeep(parts, this.#clock, this.#logger);
     const departures = new Departures(parts, this.#logger);
@@ -106,8 +107,8 @@ export class NodeDatabases implements Databases {
     follow();
     const begin = (): void => {
       if (this.#parts !== parts) return;
-      // Retry until the catch-up succeeds: a new node accepts no clients before that. Existing
-      // local data stays readable in the meantime.
+      // Retry until this node has caught up with the catalog, because a new node accepts no clients
+      // before that. A restarted node can serve reads of its local data in the meantime.
       this.#catchUp(FIND_MS, parts).catch(() => this.#clock.after(RETRY_MS, begin));
     };
     begin();
@@ -164,7 +165,7 @@ export class NodeDatabases implements Databases {
     const { node, table } = this.#entered;
     const sql = `INSERT INTO databases(name, founders, settings)
                  SELECT ?2, ${STAYING_FOUNDERS}, json_patch(${FORKED_SETTINGS}, ?4)`;
-    // The coordinator chooses the first members of a chain.
+    // A chain starts with an empty member list. The chain coordinator chooses its members later.
     const founders = JSON.stringify(settings.protocol === 'chain' ? [] : node.founders);
     const values = [like === null ? null : BigInt(like), name, founders, JSON.stringify(settings)];
     await table.change([[sql, ...values]], timeoutMs);
@@ -187,7 +188,7 @@ export class NodeDatabases implements Databases {
     if (protocol !== undefined && protocol !== before.protocol)
       return this.#move(name, name, JSON.stringify(change));
     const settings = JSON.stringify(others);
-    // Also update a pending replacement, which has its own copy of the settings.
+    // If another database is being prepared to replace this one, update its settings too.
     const sql = `UPDATE databases SET settings = json_patch(settings, ?1)
                  WHERE id = ?2 OR replaces = ?2`;
     const changed = await this.#entered.table.change([[sql, settings, BigInt(id)]], timeoutMs);
@@ -204,11 +205,12 @@ export class NodeDatabases implements Databases {
     await this.#catchUp(timeoutMs);
     this.#get(name);
     this.#keepFree(to);
-    // Use a new group, so that a node with an outdated catalog cannot write under the old name.
+    // Copy the data to a new replication group and close the old one. If only the name changed, a
+    // node with an outdated catalog could still write under the old name.
     await this.#move(name, to, '{}');
   }
 
-  /** Replaces a database by a copy with the name `to`, and with `patch` in its settings. */
+  /** Replaces a database by a copy named `to`, and applies the JSON `patch` to its settings. */
   async #move(name: string, to: string, patch: string): Promise<DatabaseInfo> {
     this.#needData();
     const { group, record } = this.#get(name);
@@ -273,7 +275,7 @@ export class NodeDatabases implements Databases {
     throw new QuorliteError('name-taken', `the database ${name} already exists`);
   }
 
-  /** Checks for free disk space and returns a function that writes a copy of the group. */
+  /** Checks for free disk space, and returns a function that copies the database to a file. */
   async #copying(group: DatabaseGate): Promise<Source['write']> {
     await group.caughtUp(FIND_MS);
     this.#entered.node.checkFreeSpace(group.status().databaseBytes);
@@ -315,7 +317,7 @@ export class NodeDatabases implements Databases {
       const chains = await readChains(table, records);
       const wasMember = this.#hadCatalog && records.databases.some(({ id }) => node.had(id));
       this.#knowsUsers ||= isCurrent || wasMember;
-      // Apply the users before making any database available.
+      // Load the users before making any database available, so that no request bypasses them.
       if (this.#knowsUsers && this.users.follow(users)) await table.persist();
       this.#chains = chains;
       node.followChains({ records: chains, index, save: this.#saving(table) });

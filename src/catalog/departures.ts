@@ -1,7 +1,8 @@
-// A node may leave the cluster only when no database has it as a member (M14). The leader's local
-// groups do not prove that: its view of the catalog lags, and a delayed request can still create a
-// database with the node as an initial member. So the leader records the departure in the catalog
-// and then reads the catalog. It then knows all earlier databases, and later ones exclude the node.
+// A node may leave the cluster only when no database has it as a member (M14). It is not enough for
+// the leader to check the databases that it knows. Its view of the catalog may lag, and a delayed
+// request can still create a database with the node as an initial member. So the leader first
+// records the departure in the catalog, and then reads the catalog. The read shows every database
+// created before that record, and databases created after it exclude the node.
 
 import { messageOf, QuorliteError } from '../base/errors.ts';
 import type { Incarnation, NodeId } from '../base/ids.ts';
@@ -13,8 +14,8 @@ import type { MakingParts } from './making.ts';
 const STEP_MS = 10_000;
 
 /**
- * The number of departure records kept. A record is needed only while requests sent before the
- * departure can still arrive.
+ * The number of rows kept in the table of departed nodes. Old rows can be deleted, because a row
+ * matters only while requests that were sent before the node left can still arrive.
  */
 const NOTES_MAX = 1000;
 
@@ -39,7 +40,10 @@ export class Departures {
     this.#logger = logger;
   }
 
-  /** Whether the departure of `id` is recorded and read back. If not, starts recording it. */
+  /**
+   * Whether the catalog records that node `id` is leaving, and this node has caught up with the
+   * catalog since then. If not, starts recording the departure.
+   */
   isNoted(id: NodeId): boolean {
     this.look();
     const member = this.#parts.node.leaving.find((one) => one.id === id);
@@ -55,7 +59,7 @@ export class Departures {
       this.#stages.set(incarnation, 'noting');
       this.#note(incarnation).catch((error: unknown) => {
         this.#stages.delete(incarnation);
-        this.#logger.warn?.('Cannot record a node departure', { reason: messageOf(error) });
+        this.#logger.warn?.('Cannot record that a node is leaving', { reason: messageOf(error) });
       });
     }
   }
@@ -64,7 +68,8 @@ export class Departures {
     const { table, catchUp } = this.#parts;
     const note: Change = ['INSERT INTO departures(incarnation) VALUES (?)', incarnation];
     await table.change([note, [PRUNE]], STEP_MS).catch((error: unknown) => {
-      // Ignore a full disk: no database can be created then, and nodes must remain replaceable.
+      // Continue without the record if the disk is full, so that a full node can still be replaced.
+      // The record only matters for new databases, and none can be created on a full disk.
       if (!(error instanceof QuorliteError && error.code === 'disk-full')) throw error;
     });
     await catchUp(STEP_MS);

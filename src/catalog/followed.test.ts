@@ -23,8 +23,9 @@ function recordsOf(names: Readonly<Record<GroupId, string>>, newestId: number): 
 }
 
 /**
- * A stub node whose groups answer with their id. `before` lists the groups that it had at startup,
- * and `left` lists the groups of which only files remain.
+ * Returns a stub node. `copy()` on one of its groups returns the group id, so that a test can tell
+ * the groups apart. `before` lists the groups that the node had at startup. `left` lists the partly
+ * removed groups, of which only files remain.
  */
 function nodeOf(before: readonly GroupId[], left: readonly GroupId[] = []) {
   const groups = new Set<GroupId>(left);
@@ -55,7 +56,7 @@ test('follow() adds no unknown group from an outdated catalog', () => {
   assert.deepEqual([...groups], [4, 5]);
 });
 
-test('follow() completes removals that a previous run started', () => {
+test('follow() finishes removing groups whose removal was interrupted by a restart', () => {
   const { node, groups } = nodeOf([1], [4, 9]);
   const followed = new FollowedDatabases(new SystemClock());
   followed.follow(node, recordsOf({ 1: 'main', 4: 'shop' }, 5), false);
@@ -65,7 +66,7 @@ test('follow() completes removals that a previous run started', () => {
   assert.deepEqual([...groups], [9, 1]);
 });
 
-test('follow() routes a name to the database that currently has it', async () => {
+test('follow() routes requests to the right database after a rename', async () => {
   const { node } = nodeOf([]);
   const followed = new FollowedDatabases(new SystemClock());
   const group = (name: string): Promise<number> | undefined => followed.named(name)?.gate.copy('');
@@ -101,5 +102,5 @@ test('a node that cannot read the catalog at first tries again', async () => {
   assert.equal(users.arePending, true);
   databases.enter(nodeOf([]).node, catalog as ReplicatedDatabase);
   while (users.arePending) await new Promise((resolve) => void setImmediate(resolve));
-  databases.leave(new QuorliteError('stopping', 'it is over'));
+  databases.leave(new QuorliteError('stopping', 'the test has ended'));
 });

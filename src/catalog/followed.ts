@@ -7,17 +7,17 @@ import type { DatabaseNode } from '../db/open.ts';
 import { MAIN } from './names.ts';
 import type { DatabaseRecord, Records } from './records.ts';
 
-/** A database of the catalog on this node. */
+/** A database that is listed in the catalog and has been registered on this node. */
 export interface Followed {
   readonly record: DatabaseRecord;
-  /** Access to the database's group. */
+  /** The handle for sending requests to the database's replication group. */
   readonly group: DatabaseGate;
 }
 
-/** The group that a name currently refers to, and the handle that clients use for that name. */
+/** Maps a database name to the replication group that currently holds its data. */
 interface Named {
   readonly id: GroupId;
-  /** This handle stays valid when the database is replaced. */
+  /** The handle that clients use. It stays valid when the database is replaced. */
   readonly gate: DatabaseGate;
 }
 
@@ -65,17 +65,19 @@ export class FollowedDatabases {
       if (!isCurrent && !this.#byId.has(record.id) && !node.had(record.id)) continue;
       const group = this.#byId.get(record.id)?.group ?? this.#add(node, record);
       this.#byId.set(record.id, { record, group });
-      // Chains stay in memory, but must not be opened while this node may still be writing their
-      // initial copy. That includes a creation that other nodes aborted (empty `maker`).
+      // A chain-replicated database is always kept open, except while this node may still be
+      // writing its initial copy. That is possible if this node is the creator (`maker`), or if the
+      // creation was aborted, which sets `maker` to ''.
       const mayBeMine = record.maker === node.incarnation || record.maker === '';
       if (record.settings.protocol === 'chain' && !mayBeMine) node.keepAwake(record.id, group);
-      // An unfinished database uses the default limits, so that it can be checked in full.
+      // A database that is still being created uses the default limits, so that stricter configured
+      // limits cannot interrupt its integrity check.
       node.limit(record.id, record.name === null ? DEFAULT_SETTINGS : record.settings);
     }
     this.#nameAll(node, databases);
     const ids = new Set(databases.map(({ id }) => id));
     const here = new Set(this.#byId.keys());
-    // A previous run may have crashed while removing a group.
+    // Also check the groups found on disk, in case the node crashed while it was removing one.
     if (isCurrent && !this.#isCurrent) for (const id of node.stored) here.add(id);
     this.#isCurrent = isCurrent;
     for (const id of here) {

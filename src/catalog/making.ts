@@ -20,7 +20,7 @@ const CHECK_MS = 3_600_000;
 /** Polling interval while a new database is being replicated. */
 const LOOK_MS = 20;
 
-/** Extra time for the remaining nodes once a majority has the new database. */
+/** How long to wait for the remaining nodes once a majority has received the new database. */
 const OTHERS_MS = 5000;
 
 /**
@@ -55,7 +55,10 @@ export interface Source {
   /** Settings that override the copied or default ones, as JSON. */
   readonly patch?: string;
   readonly write: WriteCopy;
-  /** Whether this is a copy of the database it replaces, which is then closed before copying. */
+  /**
+   * Whether the data is copied from the database being replaced. If so, the old database is closed
+   * first, so that the copy misses no writes.
+   */
   readonly isMove?: boolean;
   /** Whether the content comes from outside the cluster and needs an integrity check. */
   readonly isForeign: boolean;
@@ -64,8 +67,9 @@ export interface Source {
 }
 
 /**
- * Creates a database from a copy. Its group starts on this node without a name, and gets the name
- * once a majority has the data. Until then it is invisible, and a failure changes nothing.
+ * Creates a database from a database file that `source` writes. The database starts on this node
+ * without a name, and gets its name once a majority has the data. Until then clients cannot see it,
+ * and a failure changes nothing.
  *
  * @throws {QuorliteError} `name-taken`, `invalid-request`, `disk-full`, and others
  */
@@ -82,9 +86,9 @@ export async function makeDatabase(parts: MakingParts, source: Source): Promise<
     const made = followed.get(id);
     if (made?.record.maker !== node.incarnation) throw givenUp();
     const { group } = made;
-    // These requests also wake the new group.
+    // The new database's group is not open yet. These requests open it as a side effect.
     await Promise.all([whenReplicated(parts, id, group), isForeign ? check(group) : null]);
-    // A copy of a closed database is closed too.
+    // If the source database was marked as closed, the copy inherited that mark. Clear it.
     if (!isForeign) await group.reopen(null, STEP_MS);
     if (!isWanted) throw new QuorliteError('moved', 'the client cancelled the request');
     const wasOpen = await closeOld(parts, id, replaces);
@@ -104,9 +108,10 @@ export async function dropDatabase(parts: MakingParts, old: GroupId): Promise<vo
 }
 
 /**
- * Reserves a catalog row and calls `run`, which returns the statement that completes the change.
- * That statement commits together with the removal of `replaces`. `run` must first close the old
- * database through its own log, so that nodes with an outdated catalog cannot use it.
+ * Creates, replaces or drops a database in two steps. First it inserts a placeholder row into the
+ * catalog and calls `run`. Then it commits the statement that `run` returns, and removes the old
+ * database (`replaces`) in the same transaction. `run` must close the old database with an entry in
+ * that database's log, so that nodes with an outdated catalog cannot keep using it.
  */
 async function prepare(
   parts: MakingParts,
@@ -156,7 +161,7 @@ export async function giveUp(
   { table, followed, catchUp }: MakingParts,
   { id, replaces }: { readonly id: GroupId; readonly replaces: GroupId | null },
 ): Promise<void> {
-  // Clearing `maker` prevents the creation from completing.
+  // Clear the `maker` column. The creating node can finish only while that column names it.
   await table.change([[`UPDATE databases SET maker = '' ${UNFINISHED}`, BigInt(id)]], STEP_MS);
   await catchUp(STEP_MS);
   // The creation may have succeeded, with only its response lost.
@@ -196,7 +201,8 @@ async function whenReplicated(
   let since: number | null = null;
   for (;;) {
     if (followed.get(id)?.record.maker !== node.incarnation) throw givenUp();
-    // Fail instead of waiting, because the database being replaced may already be closed.
+    // Fail instead of waiting for the missing nodes. The database being replaced may already be
+    // closed, and would reject all requests for the whole wait.
     if (node.lacksNodes(id)) {
       const text = 'Cannot create the database: its chain has too few members';
       throw new QuorliteError('unavailable', `${text}. Start the nodes that are down`);
@@ -219,5 +225,5 @@ async function check(group: DatabaseGate): Promise<void> {
     throw error;
   });
   if (said === 'ok') return;
-  throw new QuorliteError('invalid-request', `Cannot load the file: it is damaged: ${said}`);
+  throw new QuorliteError('invalid-request', `Cannot load the file: it is damaged (${said})`);
 }

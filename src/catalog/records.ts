@@ -14,18 +14,23 @@ export const READ_MS = 30_000;
 
 /** The catalog's record of a database. */
 export interface DatabaseRecord {
-  /** The group id. Ids are never reused. */
+  /** The id of the database's replication group. Ids are never reused. */
   readonly id: number;
-  /** Null while the database is being created. */
+  /** The database name, or null while the database is being created. */
   readonly name: string | null;
   /** The group's initial members; empty if a single node creates the group. */
   readonly founders: readonly Member[];
-  /** Set during creation: the creating node's incarnation, and the database being replaced. */
+  /**
+   * The incarnation (data directory id) of the node that is creating the database. It is null once
+   * the database is complete, and '' if the creation was aborted.
+   */
   readonly maker: string | null;
+  /** The id of the database that this one will replace when it is complete, or null. */
   readonly replaces: number | null;
   readonly settings: DatabaseSettings;
-  /** When the last optimize and vacuum started, in Unix milliseconds; null if unknown. */
+  /** When the last automatic `PRAGMA optimize` started, in Unix milliseconds; null if unknown. */
   readonly optimizedMs: number | null;
+  /** When the last automatic vacuum started, in Unix milliseconds; null if unknown. */
   readonly vacuumedMs: number | null;
 }
 
@@ -42,7 +47,7 @@ export interface Changed {
   readonly lastInsertRowid: number;
 }
 
-/** The record of `main` in a new cluster. */
+/** The catalog record of `main`, which is the only database of a new cluster. */
 export const ONLY: DatabaseRecord = {
   id: 1,
   name: MAIN,
@@ -96,10 +101,13 @@ type Row = [
 export const SETTINGS = `ifnull(
   (SELECT json_remove(settings, '$.chain.restartEpoch') FROM databases WHERE id = ?1), '{}')`;
 
-/** Like `SETTINGS` but without sinks, whose receivers expect changes from only one database. */
+/**
+ * SQL for the settings of a forked database. The sinks (destinations for changed rows) are not
+ * copied, because their receivers expect changes from only one database.
+ */
 export const FORKED_SETTINGS: string = `json_remove(${SETTINGS}, '$.sinks')`;
 
-/** The catalog query whose result `recordsIn` parses. */
+/** The query that lists all databases in the catalog. Parse its result with `recordsIn`. */
 export const READ_RECORDS: Work = workOf([[READ]], true);
 
 /** Reads and changes the table of databases in the catalog, which is a database like any other. */
@@ -112,7 +120,7 @@ export class CatalogTable {
     this.#random = random;
   }
 
-  /** The applied index. Later reads see at least this entry. */
+  /** The index of the last catalog log entry applied on this node. Later reads include it. */
   get index(): number {
     return this.#catalog.status().appliedIndex;
   }
@@ -230,7 +238,7 @@ function settingsOf(given: Partial<DatabaseSettings>): DatabaseSettings {
 
 function errorOf(result: TypedResult | undefined): QuorliteError {
   if (result?.kind === 'error' && result.code === 'SQLITE_CONSTRAINT_UNIQUE')
-    return new QuorliteError('name-taken', 'another database has this name already');
+    return new QuorliteError('name-taken', 'another database already has this name');
   const reason = result?.kind === 'error' ? result.message : 'no result';
   return new QuorliteError('sql', `Cannot change the catalog: ${reason}`);
 }

@@ -7,10 +7,13 @@ import { ask, run } from './ask.ts';
 import type { Followed } from './followed.ts';
 import type { MakingParts } from './making.ts';
 
-/** Check interval. A database counts as idle if it had no write between two checks. */
+/**
+ * Interval between checks for due maintenance. A database is maintained only if it had no write
+ * between two checks.
+ */
 const LOOK_MS = 3000;
 
-/** Delay from startup to the first maintenance if the time of the last one is unknown. */
+/** If the time of a database's last maintenance is unknown, it runs this long after startup. */
 const FIRST_MS = 3_600_000;
 
 const STEP_MS = 10_000;
@@ -43,9 +46,12 @@ export class Upkeep {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #startedMs: number;
-  /** For each database due for maintenance, the index of its last change at the previous check. */
+  /**
+   * The log index of each database's last write, as seen at the previous check. Only databases that
+   * are due for maintenance are listed.
+   */
   #seen = new Map<GroupId, Index>();
-  /** Null once this node has stopped. */
+  /** The timer for the next check, or null once this node has stopped. */
   #timer: Timer | null;
 
   constructor(parts: MakingParts, clock: Clock, logger: Logger) {
@@ -96,7 +102,7 @@ export class Upkeep {
     }
   }
 
-  /** Reopens a database whose replacement was aborted. */
+  /** Reopens a database that was closed in order to be replaced, if the replacement was aborted. */
   async #reopen({ record, group }: Followed): Promise<void> {
     const { followed, catchUp } = this.#parts;
     const by = group.closedBy;

@@ -70,7 +70,7 @@ test('set() changes only the given fields', async () => {
   assert.deepEqual((await users.list(TIMEOUT_MS)).length, 2);
 });
 
-test('names that are taken or unknown are refused', async () => {
+test('duplicate and unknown user names and token names are refused', async () => {
   const { users } = new FakeCatalog();
   await users.add('root', { password: 'r', perms: ['all'] }, TIMEOUT_MS);
   await users.addToken('root', 'app', TIMEOUT_MS);
@@ -98,7 +98,7 @@ test('at least one user who can log in always keeps the right to manage users', 
   await assert.rejects(users.remove('root', TIMEOUT_MS), locked);
 });
 
-test('a user with rights of a newer version can be removed, but not changed', async () => {
+test('a user with permissions unknown to this version can be removed, not changed', async () => {
   const catalog = new FakeCatalog();
   const { users } = catalog;
   await users.add('root', { perms: ['all'], password: 'r' }, TIMEOUT_MS);

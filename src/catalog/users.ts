@@ -16,7 +16,7 @@ const SCHEMA: Change = [
 
 const TOKEN_BYTES = 32;
 
-/** Attempts to update a user that is being changed concurrently, before reporting an error. */
+/** Maximum number of attempts to update a user when concurrent changes get in the way. */
 const TRIES_MAX = 5;
 
 /** A user in the catalog. */
@@ -124,10 +124,11 @@ export class CatalogUsers implements UserDirectory {
   }
 
   /**
-   * Returns another administrator that must still exist after this change, or null if none is
-   * needed.
+   * Checks that an administrator remains after `username` is changed to `user`. Returns the catalog
+   * row of another administrator, so that the update can verify that the row is unchanged. Returns
+   * null if `user` is an administrator, or if one is configured outside the catalog.
    *
-   * @throws {QuorliteError} `invalid-request` when there is no such user
+   * @throws {QuorliteError} `invalid-request` if no administrator would remain
    */
   #managerBeside(username: string, user: User | null): Row | null {
     if (this.#users.hasManager || (user !== null && isManager(user))) return null;
@@ -151,7 +152,11 @@ export class CatalogUsers implements UserDirectory {
   }
 }
 
-/** Builds an update that applies only if the user and `manager` (if given) are unchanged. */
+/**
+ * Builds the SQL statement that adds, changes or removes a user. It has no effect if the user's row
+ * has changed since it was read. A change or removal also requires that the row of the remaining
+ * administrator (`manager`), if given, is unchanged.
+ */
 function updateOf({
   username,
   before,

@@ -1,22 +1,23 @@
 import type { Clock } from '../base/clock.ts';
 import type { NodeId } from '../base/ids.ts';
 
-/** If two checks are further apart than this, the measured absence restarts at zero. */
+/** If two checks of a node are further apart than this, its measured downtime restarts at zero. */
 const GAP_MS = 5000;
 
-interface Question {
+interface Sample {
   readonly since: number;
   readonly askedAt: number;
 }
 
 /**
- * Measures how long other nodes have been unreachable, by sampling on each call of `of`. Long gaps
- * between calls do not count: this node was suspended or was not the leader.
+ * Measures how long other nodes have been unreachable, by checking the connection on each call of
+ * `of()`. A long gap between calls restarts the measurement, because the other node may have been
+ * reachable in between. Such gaps occur while this node is suspended or is not the leader.
  */
 export class Absence {
   readonly #clock: Clock;
   readonly #isConnected: (id: NodeId) => boolean;
-  readonly #last = new Map<NodeId, Question>();
+  readonly #last = new Map<NodeId, Sample>();
 
   constructor(clock: Clock, isConnected: (id: NodeId) => boolean) {
     this.#clock = clock;

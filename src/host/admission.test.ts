@@ -61,7 +61,7 @@ test('R13: admit() refuses a known id with a re-created data directory and says 
   }
 });
 
-test('admit() refuses another cluster and a removed node', () => {
+test('admit() refuses a node of another cluster, and a removed node', () => {
   assert.match(admit(view, { ...hello, cluster: 'c2' }) ?? '', /^wrong-cluster: .*join addresses/);
   assert.match(
     admit(view, { ...hello, id: 'n9', incarnation: 'a9' }) ?? '',
@@ -69,8 +69,8 @@ test('admit() refuses another cluster and a removed node', () => {
   );
 });
 
-test('admit() lets a removed id come back with an empty directory', () => {
+test('admit() lets a removed node rejoin under its old id with an empty data directory', () => {
   const back = { ...hello, id: 'n9', incarnation: 'new' };
   assert.equal(admit(view, { ...back, cluster: null }), null);
-  assert.equal(admit(view, back), null, 'admitted even before its rejoin is known here');
+  assert.equal(admit(view, back), null, 'n9 is admitted before n1 learns that it rejoined');
 });

@@ -6,9 +6,9 @@ import type { Config } from '../raft/config.ts';
 export interface AdmissionView {
   readonly id: NodeId;
   readonly cluster: ClusterId | null;
-  /** The configuration in force here; null while there is none. */
+  /** The current cluster configuration on this node, or null if it has none yet. */
   readonly config: Config | null;
-  /** The data directory ids of the members whose committed removal this node has seen. */
+  /** The data directory ids of the nodes that are known to have been removed from the cluster. */
   readonly removed: ReadonlySet<Incarnation>;
 }
 
@@ -21,9 +21,10 @@ export function removedText(id: NodeId): string {
 }
 
 /**
- * Returns null if a peer may connect, or else the reason, which the peer shows to its user. A node
- * whose data directory was re-created under its old id has lost its votes and entries; admitting it
- * could lose acknowledged writes (etcd #16220 and others).
+ * Returns null if a peer may connect. Otherwise returns the reason for refusing it, which the peer
+ * shows to its user. A node is refused if it uses its old id with a new data directory. It has lost
+ * its votes and log entries, so admitting it could lose acknowledged writes (etcd #16220 and
+ * others).
  */
 export function admit(view: AdmissionView, peer: Hello): string | null {
   if (peer.cluster !== null && view.cluster !== null && peer.cluster !== view.cluster) {

@@ -8,7 +8,7 @@ import type { Snapshot } from '../storage/snapshot-file.ts';
 import type { SnapshotReader } from '../storage/snapshots.ts';
 import { decodeAnswer, encodePiece, type SnapshotAnswer } from './snapshot-wire.ts';
 
-/** Timeout for sending one chunk; it allows for the follower's write and sync. */
+/** Timeout for sending one snapshot chunk, including the time to write and sync it remotely. */
 const PIECE_TIMEOUT_MS = 20_000;
 
 /** Delay before retrying after a chunk got no response. */
@@ -39,7 +39,7 @@ export interface CatchUpPort {
   finished(to: NodeId, ok: boolean): void;
 }
 
-/** One transfer under way. */
+/** A snapshot transfer to one follower that is in progress. */
 interface Transfer {
   readonly to: NodeId;
   readonly snapshot: Snapshot;

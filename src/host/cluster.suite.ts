@@ -22,12 +22,12 @@ import { PLAIN_PARTICIPATION } from './participation.ts';
 import type { Usage } from './usage.ts';
 
 const FOUNDERS = ['a:1', 'b:1', 'c:1'];
-/** Idle time after which a group sleeps. */
+/** Idle time after which a replication group is closed to free its memory. */
 export const SLEEP_AFTER_MS = 5000;
-/** A second group, in addition to the cluster group. */
+/** The id of the database group that tests open in addition to the cluster's own group 0. */
 export const SECOND: GroupId = 2;
 
-/** Nodes over disks and a network in memory, driven by one clock. */
+/** A test cluster with in-memory disks, an in-memory network and one manually advanced clock. */
 export class TestCluster {
   readonly clock: ManualClock = new ManualClock();
   readonly network: MemoryNetwork = new MemoryNetwork({ clock: this.clock });
@@ -74,7 +74,7 @@ export class TestCluster {
     return this.all().find(isLeader) ?? assert.fail();
   }
 
-  /** Opens the second group on all nodes, and has `id` lead it. */
+  /** Opens the group `SECOND` on all nodes, and makes node `id` its leader. */
   openSecond(id: NodeId): TestNode {
     const { members } = this.leaderOf(CLUSTER_GROUP).replica(CLUSTER_GROUP).raft.config;
     for (const node of this.all()) node.open(SECOND, members);
@@ -122,7 +122,7 @@ export const PLAIN_OPTIONS: Omit<NodeHostOptions, 'id' | 'incarnation' | 'client
   sleepAfterMs: SLEEP_AFTER_MS,
 };
 
-/** One process with its disk. */
+/** One node of a test cluster, with its in-memory disk. */
 export class TestNode {
   readonly disk: MemoryDisk;
   readonly storage: NodeStorage;

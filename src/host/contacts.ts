@@ -45,12 +45,18 @@ export class Contacts {
     this.#plan = plan;
   }
 
-  /** Sets the members from the join response, used until this node is in the configuration. */
+  /**
+   * Sets the cluster members listed in the join response. This node connects to them until it
+   * receives a cluster configuration that includes itself.
+   */
   meet(hosts: readonly Member[]): void {
     this.#hosts = hosts;
   }
 
-  /** Records that a leader is known. Returns true the first time; call `connect` then. */
+  /**
+   * Records that a leader is known. Returns true on the first call, after which the caller should
+   * call `connect` to drop the join addresses.
+   */
   onLeader(): boolean {
     const isNew = !this.#hasLeader;
     this.#hasLeader = true;

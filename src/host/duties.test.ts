@@ -8,7 +8,7 @@ import type { Config, Member } from '../raft/config.ts';
 import { isJoint } from '../raft/quorum.ts';
 import { needsCare, nextSteps } from './duties.ts';
 
-/** The role of each test node, by node id. */
+/** The role and zone of each test node, by node id. */
 const ROLES: Readonly<Record<string, readonly [role: MemberRole, zone: string]>> = {
   a: ['voter', 'x'],
   b: ['voter', 'y'],
@@ -28,7 +28,7 @@ function configOf(voters: string, learners: string): Config {
   return { ...EMPTY_CONFIG, voters: Array.from(voters), learners: Array.from(learners), members };
 }
 
-/** Applies changes until none is left, and returns the voters. */
+/** Applies automatic membership changes until none is due, and returns the voters' ids. */
 function settle(config: Config, { lost = '', current = '', free = '' }): string {
   for (let left = 10; left > 0; left--) {
     const steps = nextSteps(config, {
@@ -50,7 +50,7 @@ test('nodes with the voter role are promoted once they catch up; other nodes are
   assert.equal(settle(config, { current: 'bcr' }), 'abc');
 });
 
-test('a witness votes like any voter, and a standby takes its place likewise', () => {
+test('a witness is promoted, and replaced by a standby, like any other voter', () => {
   assert.equal(settle(configOf('ab', 'w'), { current: 'w' }), 'abw');
   assert.equal(settle(configOf('abw', 's'), { lost: 'w', current: 's' }), 'abs');
   assert.equal(settle(configOf('abs', 'w'), { current: 'sw' }), 'abw');
@@ -80,13 +80,13 @@ test('a standby votes while the number of regular voters is even', () => {
   );
 });
 
-test('a voter that is a replica now loses its vote, unless it is the last one', () => {
+test('a voter whose role changes to replica is demoted, unless it is the last voter', () => {
   assert.equal(settle(configOf('abr', ''), {}), 'ab');
   assert.equal(settle(configOf('r', ''), {}), 'r');
   assert.equal(settle(configOf('r', 's'), { current: 's' }), 's');
 });
 
-test('a node that leaves keeps its vote until it goes, or a standby takes it', () => {
+test('a leaving node keeps its vote until it is removed or a standby replaces it', () => {
   assert.equal(settle(configOf('acl', ''), {}), 'acl');
   assert.equal(settle(configOf('acl', 's'), { current: 's' }), 'acs');
   assert.equal(settle(configOf('acl', 's'), { current: 's', free: 'l' }), 'acs');

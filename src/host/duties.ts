@@ -64,7 +64,10 @@ export function hasVote(role: MemberRole): boolean {
   return role === 'voter' || role === 'witness';
 }
 
-/** Promotes the caught-up standby, if any, whose zone has the fewest voters other than `id`. */
+/**
+ * Returns the step that promotes a standby in place of voter `id`, or no step if no standby has
+ * caught up. Prefers the standby whose zone has the fewest remaining voters.
+ */
 function replacement(
   { members, voters, learners }: Config,
   id: NodeId | null,

@@ -11,7 +11,7 @@ export type WriteCopy = (path: string) => Promise<Index>;
 /** The initial content of the first database of a new cluster. */
 export interface InitialData {
   readonly write: WriteCopy;
-  /** If `write` fails: true starts with an empty database, false aborts the bootstrap. */
+  /** Whether to start with an empty database if `write` fails. Otherwise the bootstrap fails. */
   readonly isOptional: boolean;
 }
 

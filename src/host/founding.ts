@@ -23,9 +23,9 @@ export function foundingWrite(members: readonly Member[]): Write {
 }
 
 /**
- * Returns the first journal write of a cluster in which only `founder` creates the first database.
- * Entry 1 lists the founder and entry 2 all `members`. Both count as committed: the other nodes
- * have no configuration until they receive them, so none can become leader.
+ * Returns the first journal write for a cluster whose first database is created by a single node,
+ * `founder`. Entry 1 lists only that node, and entry 2 lists all `members`. It is safe to mark both
+ * as committed, because no other node can become leader before it has received them.
  */
 export function foundingWriteOfOne(founder: Member, members: readonly Member[]): Write {
   const write = foundingWrite([founder]);
@@ -40,7 +40,10 @@ export function foundedGroup(write: Write): RestoredGroup {
   return { hardState, mark, entries, commit, recovering: null };
 }
 
-/** Returns the initial members for a new group: the voters, if possible without leaving ones. */
+/**
+ * Returns the initial members for a new group, which are the cluster's voters. Voters that are
+ * leaving the cluster are omitted, unless all of them are leaving.
+ */
 export function foundersIn({ members, voters }: Config): readonly Member[] {
   const all = members.filter(({ id }) => voters.includes(id));
   const staying = all.filter(({ role }) => role !== 'leaving');
@@ -72,9 +75,10 @@ export function planJoin(options: Parameters<typeof foundersOf>[0]): JoinPlan {
 }
 
 /**
- * Returns the sorted, comma-separated addresses of a new cluster's initial members: those from
- * `--join` and the node's own. Returns '' if `expect` is 0. Each founder waits for all others with
- * the same list, so one list can never produce two clusters.
+ * Returns the addresses of a new cluster's initial members, sorted and separated by commas. They
+ * are the `--join` addresses and the node's own. Returns '' if `expect` is 0. The cluster is
+ * created only when all listed nodes are connected and present the same list, so one list can never
+ * produce two clusters.
  * @throws {QuorliteError} `configuration` if the number of addresses differs from `expect`
  */
 export function foundersOf(options: {

@@ -28,7 +28,7 @@ test('a restarted node recovers every group and reports which may have lost entr
   before.storage.journal.damaged(SECOND, 'a test', () => {});
   before.stop();
   const { members } = leader.replica(SECOND).raft.config;
-  // Drop its packets, so that the other nodes see only its handshake.
+  // Drop all packets from `c`, so that the other nodes see only its handshake.
   cluster.network.drop = (from) => from === 'c';
   const after = cluster.start('c', { join: [], bootstrapExpect: 0 }, before.disk);
   after.open(SECOND, members);
@@ -64,7 +64,7 @@ test('a damaged database is replaced by a copy from the leader of its group', ()
   assert.deepEqual(cluster.settled(SECOND), { x: 2 });
 });
 
-test('a joining node is accepted and receives the state', () => {
+test('a joining node is accepted and receives a snapshot', () => {
   const cluster = new TestCluster();
   const leader = cluster.leaderOf(CLUSTER_GROUP);
   const { raft } = leader.replica(CLUSTER_GROUP);

@@ -37,7 +37,7 @@ export class Group {
   constructor(
     parts: Omit<ReplicaParts, 'events'> & {
       readonly absence: Absence;
-      /** Whether a database still has a node as a member. */
+      /** Whether node `id` is still a member of any database, and so cannot leave the cluster. */
       readonly isNeeded: (id: NodeId) => boolean;
       readonly events: GroupEvents;
     },
@@ -61,7 +61,7 @@ export class Group {
         onLeadership: (leadership) => {
           logger.info?.('Leadership changed', { group, ...leadership });
           events.onLeadership(leadership);
-          // The coordinator decides who is a member of a chain.
+          // Only Raft leaders manage their members. For a chain, the chain coordinator does that.
           if (!this.replica.isChain) this.membership.onChange();
         },
         onSnapshotNeeded: (request) => {

@@ -5,7 +5,7 @@ import type { GroupId, NodeId } from '../base/ids.ts';
 import { SECOND, SLEEP_AFTER_MS, TestCluster, type TestNode } from './cluster.suite.ts';
 import { CLUSTER_GROUP } from './node-ports.ts';
 
-/** Three nodes with a second group that may sleep and already has data. */
+/** Starts three nodes with the group `SECOND`, which has one write and is closed when idle. */
 function withSecond(): TestCluster {
   const cluster = new TestCluster();
   const { members } = cluster.leaderOf(CLUSTER_GROUP).replica(CLUSTER_GROUP).raft.config;
@@ -41,7 +41,7 @@ test('a group is not loaded on any node until it is needed', () => {
   );
 });
 
-test('a node that did not found a group waits for its first entry', () => {
+test('a node that is not an initial member of a group waits for the first log entry', () => {
   const cluster = new TestCluster();
   const { members } = cluster.leaderOf(CLUSTER_GROUP).replica(CLUSTER_GROUP).raft.config;
   const joining = cluster.start('d', { join: ['a:1'], bootstrapExpect: 0 });
@@ -68,7 +68,7 @@ test('an idle group sleeps on all members together, and wakes with its data inta
   assert.deepEqual(cluster.settled(SECOND), { x: 4 });
 });
 
-test('a group is awake as long as clients of one node use it', () => {
+test('a group stays awake on all nodes while a client of any node uses it', () => {
   const cluster = new TestCluster();
   const { members } = cluster.leaderOf(CLUSTER_GROUP).replica(CLUSTER_GROUP).raft.config;
   const usages = cluster.all().map((node) => node.open(SECOND, members, false));
@@ -123,7 +123,7 @@ test('a group with a non-voting replica sleeps, and the replica can wake the vot
   assert.deepEqual(cluster.settled(SECOND), { x: 2 });
 });
 
-test('a group that sleeps gets the members of the cluster', () => {
+test('a sleeping group is updated when nodes join or leave the cluster', () => {
   const cluster = withSecond();
   cluster.until(() => areAsleep(cluster));
   const joining = cluster.start('d', { join: ['a:1'], bootstrapExpect: 0 });
@@ -144,12 +144,12 @@ test('a group that sleeps gets the members of the cluster', () => {
   cluster.until(() => others.every((node) => !node.replicas.has(SECOND)));
 });
 
-test('a group moves to a node that has just joined, although the only old one is removed', () => {
+test('all groups move to a newly joined node when the only other node is removed', () => {
   const cluster = new TestCluster();
   const alone = cluster.start('x', { join: [], bootstrapExpect: 0 });
   cluster.until(() => alone.replicas.get(CLUSTER_GROUP)?.isReady === true);
   const { members } = alone.replica(CLUSTER_GROUP).raft.config;
-  // More groups than are updated in one batch.
+  // Use enough groups that updating their members takes several batches.
   const groups = Array.from({ length: 40 }, (_, at) => SECOND + at);
   for (const group of groups) alone.open(group, members, false);
   for (const group of groups) alone.host.groups.wake(group);

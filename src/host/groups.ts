@@ -34,7 +34,7 @@ export interface GroupsPort {
   readonly calls: Calls;
   /** The unique id of this node's data directory. */
   readonly incarnation: Incarnation;
-  /** The cluster group. It never sleeps, so it carries the calls about sleeping groups. */
+  /** The always-open group through which nodes agree to unload other groups from memory. */
   readonly channel: GroupId;
   /** Whether this node is a witness, which stores logs but no databases. */
   readonly isWitness: boolean;
@@ -42,21 +42,22 @@ export interface GroupsPort {
   readonly sleepAfterMs: number;
   /** Returns a group's log as recovered from the journal at startup; null if it had none. */
   restored(group: GroupId): RestoredGroup | null;
-  /** Writes the first entry of a group. */
+  /** Writes the first log entry of a new group to the journal. */
   found(group: GroupId, write: Write): void;
   openMachine(group: GroupId, done: (error: Error | null, machine: Machine | null) => void): void;
   /** Closes a state machine; calls `done` once its files can be reopened. */
   closeMachine(machine: Machine, done: () => void): void;
   /** Creates and starts a group. */
   open(group: GroupId, machine: Machine, log: RestoredGroup | null): Group;
-  /** Removes a group that is not in memory from the disk. */
+  /** Deletes a group's log and files. The group must not be open. */
   remove(group: GroupId): void;
   /** Stops a group. Its state machine is closed afterwards. */
   close(group: Group): void;
-  /** Gives a packet to a group that is awake. */
+  /** Passes a queued network packet to the node's packet handler again. */
   deliver(from: NodeId, packet: Packet): void;
-  /** Called when a group becomes available to clients; `onAsleep` is the reverse. */
+  /** Called when a group becomes available to clients. */
   onAwake(group: Group): void;
+  /** Called when a group is unloaded from memory and stops serving clients. */
   onAsleep(group: GroupId): void;
   fatal(error: Error): void;
 }
@@ -64,36 +65,36 @@ export interface GroupsPort {
 /** Interval between checks for idle groups. */
 const LOOK_MS = 1000;
 
-/** Polling interval and attempt limit while waiting for a group's state to become durable. */
+/** Polling interval while waiting for a group's data to become durable. */
 const SETTLE_LOOK_MS = 10;
 const SETTLE_LOOKS = 100;
 
 /**
- * Maximum number of groups updated or asked to sleep per check. The work is spread over the
- * interval, because each group can block other clients for a millisecond.
+ * Maximum number of groups that one periodic check brings up to date or tries to unload. The work
+ * is spread out until the next check, because each group can block the thread for a millisecond.
  */
 const KEPT_UP_PER_LOOK = 128;
 
-/** Batch size and interval for applying the cluster's membership to the groups. */
+/** How many groups are opened at a time to apply a change of the cluster's members. */
 const ALIGNED_AT_ONCE = 16;
 const ALIGN_MS = 100;
 
 /** Timeout of the ping with which a non-voter wakes a group on the voters. */
 const WAKE_MS = 5000;
 
-/** Maximum number of packets queued for a waking group. Further packets are dropped. */
+/** Maximum number of packets queued for a group that is being opened. The rest are dropped. */
 const WAITING_MAX = 256;
 
 /**
- * Manages all groups of a node except the cluster group. An idle group sleeps: it has no core,
- * state machine or timer, and only the tail of its log is in memory. It wakes when a client or
+ * Manages all replication groups of a node, except the cluster group. An idle group "sleeps", which
+ * means that it is closed and only the tail of its log stays in memory. It wakes when a client or
  * another member needs it.
  *
  * A group sleeps on all members together, once each has stored every entry (`sleep.ts`). So
  * whichever member wakes first can become leader.
  */
 export class Groups {
-  /** Whether all groups with member `id` are registered. Set by callers that register lazily. */
+  /** Whether every group that has node `id` as a member is registered. The catalog sets this. */
   knowsGroupsOf: (id: NodeId) => boolean = () => true;
   readonly #port: GroupsPort;
   readonly #agreement: SleepAgreement;
@@ -148,7 +149,7 @@ export class Groups {
     // A group that may have lost entries must be awake for its leader to repair it.
     if (plan.staysAwake || (log?.recovering ?? null) !== null) this.#wake(hosted);
     else if (this.#members.length > 0 && hasOthers(hosted, this.#members)) {
-      // This group missed the last membership update. Repeat it: a leaving node waits for it.
+      // The group still lists a node that is leaving. Update it now, so that the node can leave.
       this.#alignTimer?.cancel();
       this.#alignTimer = this.#port.clock.after(0, () => this.#align());
     }
@@ -163,18 +164,19 @@ export class Groups {
     this.#wake(hosted);
   }
 
-  /** Sets the log of a group just created here. @throws {QuorliteError} `moved` if removed */
+  /** Sets a new group's initial log. @throws {QuorliteError} `moved` if the group was removed */
   founded(group: GroupId, log: RestoredGroup): void {
     const hosted = this.#groups.get(group);
     if (hosted === undefined) {
       this.#port.remove(group);
-      throw new QuorliteError('moved', 'creation aborted while this node was unreachable: retry');
+      const text = 'the database creation was aborted while this node was unreachable: try again';
+      throw new QuorliteError('moved', text);
     }
     assert(hosted.stage === 'asleep' && hosted.log === null, () => `Group ${group} is in use`);
     hosted.log = log;
   }
 
-  /** Returns the last index of a sleeping group, or 0 if it has no log here. */
+  /** Returns the last log index of a group that is not open, or 0 if this node has no log. */
   restingIndex(group: GroupId): Index {
     return endOf(this.#groups.get(group)?.log ?? null).index;
   }
@@ -221,7 +223,7 @@ export class Groups {
     if (hosted === undefined || hosted.isReady) return false;
     const isAwake = hosted.stage === 'awake';
     if (isAwake && packet.kind !== 'call') return false;
-    // Drop replies to requests that the group sent before it slept.
+    // Drop late replies to requests that were sent before the group was unloaded.
     if (packet.kind === 'raft' && packet.message.kind.endsWith('-reply')) return true;
     if (hosted.waiting.length < WAITING_MAX) hosted.waiting.push({ from, packet });
     if (isAwake) this.#use(hosted);
@@ -295,7 +297,7 @@ export class Groups {
     });
   }
 
-  /** Opens the state machine. On a witness, which has no data, `index` is its applied index. */
+  /** Opens a group's state machine. A witness stores no data, and gets a stub at `index`. */
   #openMachine(hosted: HostedGroup, index: Index, done: (machine: Machine) => void): void {
     if (this.#port.isWitness) {
       done(new WitnessMachine(index, this.#port.clock, () => logStartOf(hosted)));
@@ -312,7 +314,7 @@ export class Groups {
     const { group: id, founders } = hosted.plan;
     const isFounder = founders.some(({ incarnation }) => incarnation === this.#port.incarnation);
     if (hosted.log === null && isFounder) {
-      // All founders write the same entry, so any of them can be the first leader.
+      // All initial members write the same first entry, so any of them can become leader.
       const write = foundingWrite(founders);
       this.#port.found(id, write);
       hosted.log = foundedGroup(write);
@@ -342,7 +344,7 @@ export class Groups {
     for (const voter of raft.config.voters) this.#port.calls.call(voter, question, () => {});
   }
 
-  /** Delivers the queued packets. Some may be queued again. */
+  /** Delivers a group's queued packets. Any that it cannot handle yet are queued again. */
   #deliver({ waiting }: HostedGroup): void {
     for (const { from, packet } of waiting.splice(0)) this.#port.deliver(from, packet);
   }
@@ -385,11 +387,11 @@ export class Groups {
     return !staysAwake && usage.idleMs >= this.#port.sleepAfterMs;
   }
 
-  /** Whether this node leads the group, the group is idle here, and all followers are current. */
+  /** Whether this node may propose to unload the group. Only an idle leader may do so. */
   #mayOffer(hosted: HostedGroup): boolean {
     const replica = hosted.open?.group.replica;
     if (replica?.isReady !== true || hosted.isOffered || !this.#isUnused(hosted)) return false;
-    // Stay awake while a follower is behind: compaction would drop the entries it needs.
+    // Keep the group open while a follower lags. Closing it would compact away the missing entries.
     const { progress, last } = replica.raft.status();
     return progress.every(({ match }) => match >= last);
   }
@@ -431,7 +433,7 @@ export class Groups {
     } else done(null);
   }
 
-  /** Persists the state. Calls `done` with the log's end, or null if the group cannot sleep. */
+  /** Saves a group's data to disk. `done` gets its last log position, or null if it is busy. */
   #settle(hosted: HostedGroup, done: (at: Position | null) => void): void {
     const { open } = hosted;
     const { clock } = this.#port;

@@ -4,15 +4,18 @@ import type { Hello, Transport } from '../peer/transport.ts';
 import type { CoreMessage } from '../replica/core.ts';
 import type { Replica } from '../replica/replica.ts';
 
-/** Maximum drain-and-flush rounds per turn. A completed write can trigger another round. */
+/**
+ * Maximum number of passes over the replicas before yielding to the event loop. More than one may
+ * be needed, because a completed disk write can give a replica new work.
+ */
 const ROUNDS_MAX = 8;
 
-/** Minimum interval between ticks, so that close deadlines share one timer. */
+/** Minimum interval between timer ticks, so that nearly equal deadlines share one tick. */
 const TICK_MS = 4;
 
 /** The part of the journal that the host uses. */
 export interface Flushable {
-  /** Writes and syncs everything appended; may call back before it returns. */
+  /** Writes and syncs all appended entries. Their callbacks may run before this returns. */
   flush(): void;
 }
 
@@ -119,7 +122,7 @@ export class Host {
     this.#arm(turned);
   }
 
-  /** Rereads `#closed`, which a callback may have set during the turn. */
+  /** Reads `#closed` through a call, since TypeScript cannot see that a callback may change it. */
   #stopped(): boolean {
     return this.#closed;
   }

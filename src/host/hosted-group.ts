@@ -15,15 +15,16 @@ import type { Usage } from './usage.ts';
 export interface GroupPlan {
   readonly group: GroupId;
   /**
-   * The initial members, identical on each of them; empty if another node created the group. All
-   * other nodes receive the first entry through replication.
+   * The group's initial members. Each of them must be given the same list, from which it writes the
+   * first log entry. All other nodes receive that entry through replication. The list is empty if a
+   * single node creates the group.
    */
   readonly founders: readonly Member[];
   /** Whether the group stays in memory when idle. */
   readonly staysAwake: boolean;
 }
 
-/** A group of this node, in memory or not. */
+/** A replication group that is registered on this node, whether it is open or not. */
 export interface HostedGroup {
   readonly plan: GroupPlan;
   readonly usage: Usage;
@@ -37,7 +38,10 @@ export interface HostedGroup {
     /** Whether applying entries is paused until the group is first used. */
     readonly isHeld: boolean;
   } | null;
-  /** The durable index when this process closed the database; null if it was never opened. */
+  /**
+   * The last log index saved in the database file when this process closed the database. Null if
+   * this process has not closed it yet.
+   */
   durable: Index | null;
   /** Packets that arrived before the group was ready. */
   readonly waiting: { readonly from: NodeId; readonly packet: Packet }[];
@@ -47,7 +51,7 @@ export interface HostedGroup {
   isUsed: boolean;
   /** Whether the group can answer calls from other nodes. */
   isReady: boolean;
-  /** Whether the other members are being asked to let the group sleep. */
+  /** Whether this node is asking the other members to agree to unload the idle group. */
   isOffered: boolean;
   /** Whether the group is being removed from this node. */
   isRemoved: boolean;
@@ -64,7 +68,10 @@ export function logStartOf({ open }: HostedGroup): Index {
   return must(open, () => 'The group is not awake').group.replica.core.first - 1;
 }
 
-/** The members of a group as far as this node knows them. Those of a chain are in the catalog. */
+/**
+ * Returns the members of a Raft group, as far as this node knows them. Returns an empty list for an
+ * open chain, because a chain's members are stored in the catalog.
+ */
 export function membersOf({ open, log, plan }: HostedGroup): readonly Member[] {
   const core = open?.group.replica.core;
   if (core !== undefined) return core.protocol === 'raft' ? core.config.members : [];
@@ -76,14 +83,14 @@ export function hasOthers(hosted: HostedGroup, members: readonly Member[]): bool
   return membersOf(hosted).some((one) => !members.some((member) => isSame(one, member)));
 }
 
-/** The members that the newest configuration of a log names. */
+/** Returns the members listed in the newest configuration in `log`. */
 export function membersIn(log: RestoredGroup | null): readonly Member[] {
   const newest = log?.entries.findLast(({ kind }) => kind === 'config');
   const config = newest === undefined ? log?.mark?.config : decodeConfig(newest.data);
   return config?.members ?? [];
 }
 
-/** Whether both lists contain the same members, compared by data directory. */
+/** Whether both lists contain the same members, compared by data directory id. */
 export function isEqual(left: readonly Member[], right: readonly Member[]): boolean {
   const incarnations = new Set(left.map(({ incarnation }) => incarnation));
   return left.length === right.length && right.every((one) => incarnations.has(one.incarnation));

@@ -11,7 +11,7 @@ import type { SnapshotAnswer, SnapshotPiece } from './snapshot-wire.ts';
 
 /** The replica operations needed to receive a snapshot. */
 export interface IntakePort {
-  /** Index up to which this node's log is known committed. */
+  /** Returns the commit index of this node's log. */
   commit(): Index;
   /** Whether the local database is damaged and needs a snapshot even if the log is complete. */
   repairing(): boolean;
@@ -37,7 +37,10 @@ export class Intake {
     readonly store: SnapshotStore;
     readonly port: IntakePort;
     readonly logger: Logger;
-    /** A witness stores no snapshot data; it only resets its log to the snapshot's position. */
+    /**
+     * Whether this node is a witness. A witness stores no snapshot data, and only restarts its log
+     * at the snapshot's position.
+     */
     readonly isWitness: boolean;
   }) {
     this.#group = options.group;
@@ -47,7 +50,7 @@ export class Intake {
     this.#isWitness = options.isWitness;
   }
 
-  /** While set to true, new snapshots are rejected because an earlier one is being installed. */
+  /** Sets whether a snapshot is being installed. Other snapshots are rejected in the meantime. */
   finishing(finishing: boolean): void {
     this.#finishing = finishing;
   }
@@ -60,13 +63,13 @@ export class Intake {
       return;
     }
     if (piece.mark.index < this.#port.applied()) {
-      // Installing it would roll back data that clients may have read here.
+      // Installing this older snapshot would undo changes that clients may already have read.
       answer({ kind: 'refused', reason: 'the snapshot is older than the state it would replace' });
       this.#port.tooOld();
       return;
     }
     if (this.#finishing) {
-      answer({ kind: 'refused', reason: 'a snapshot is being installed already' });
+      answer({ kind: 'refused', reason: 'a snapshot is already being installed' });
       return;
     }
     if (this.#isWitness) {
@@ -90,7 +93,7 @@ export class Intake {
     const { partial } = received;
     if (piece.bytes.length > 0) {
       const { offset, bytes } = piece;
-      // The checksum of the network frame has already verified these bytes.
+      // The transport has already verified these bytes, so it is safe to compute the CRC here.
       partial.append({ offset, bytes, crc: checksum(bytes) });
     }
     if (partial.isFull) this.#accept(partial, piece.mark, answer);

@@ -49,7 +49,7 @@ function setup(self: string, options: { join: string[]; expect: number }) {
 
 const ABC = 'a:1,b:1,c:1';
 
-/** A node that wants to found a cluster of a, b and c. */
+/** Returns the handshake of a node that wants to create a cluster of `a`, `b` and `c`. */
 function founder(id: string): Hello {
   return hello(id, null, ABC);
 }
@@ -58,7 +58,7 @@ test('Joiner creates a single-node cluster when no other nodes are configured', 
   assert.deepEqual(setup('a', { join: [], expect: 0 }).events, ['bootstrap a']);
 });
 
-test('Joiner bootstraps only on the lowest id, once all founders are connected', () => {
+test('only the node with the lowest id bootstraps, once all initial members are connected', () => {
   const low = setup('a', { join: ['b:1', 'c:1'], expect: 3 });
   const high = setup('b', { join: ['a:1', 'c:1'], expect: 3 });
   low.peers.push(founder('c'));
@@ -95,7 +95,7 @@ test('Joiner retries after a temporary error and stops after a permanent one', (
   assert.equal(asked.length, 2);
 });
 
-test('Joiner does not count peers whose founder list is different or empty', () => {
+test('Joiner does not count peers whose list of initial members is different or empty', () => {
   const { clock, peers, events } = setup('b', { join: ['a:1', 'b:1', 'c:1'], expect: 3 });
   peers.push(founder('c'), hello('a'), hello('d', null, 'b:1,c:1,d:1'));
   clock.advance(1000);
@@ -112,7 +112,7 @@ test('Joiner does not count peers whose founder list is different or empty', () 
   );
 });
 
-test('Joiner waits while a replaced founder is still connected', () => {
+test('Joiner waits while two connected initial members have the same address', () => {
   const { clock, peers, events } = setup('a', { join: ['a:1', 'b:1', 'c:1'], expect: 3 });
   peers.push(founder('b'), { ...founder('c'), peerAddress: 'b:1' });
   clock.advance(1000);

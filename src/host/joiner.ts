@@ -10,7 +10,7 @@ import { memberOf } from './member.ts';
 /** Interval between attempts to join or bootstrap a cluster. */
 const LOOK_MS = 100;
 
-/** Timeout of one join request; it allows for the cluster to commit an entry. */
+/** Timeout of one join request, including the time to commit the membership change. */
 const JOIN_TIMEOUT_MS = 5000;
 
 /** Interval between log warnings that the node is still waiting for a cluster. */
@@ -119,7 +119,8 @@ export class Joiner {
     if (peers.some(({ cluster }) => cluster !== null)) return null;
     const others = peers.filter((peer) => peer.founders === founders).map(memberOf);
     const members = [self, ...others].sort((a, b) => (a.id < b.id ? -1 : 1));
-    // An extra member is the stale connection of a replaced node. Wait until it closes.
+    // Wait until there is exactly one node per expected address. If a node was just replaced, its
+    // old connection may still be open, and its address then appears twice.
     const addresses = new Set(members.map(({ peerAddress }) => peerAddress));
     if (members.length !== expect || addresses.size !== expect) return null;
     return members[0]?.id === self.id ? members : null;
@@ -140,7 +141,8 @@ export class Joiner {
         return;
       }
       this.#lastError = answer.error;
-      // Retry slowly: an operator must first add the user or the permission.
+      // If the credentials were rejected, retry less often. The join cannot succeed until an
+      // operator adds the user or grants the permission.
       if (answer.error.startsWith('unauthorized:')) this.#askAt = clock.now() + REMIND_MS;
       if (/^(wrong-incarnation|wrong-cluster|wrong-version|not-member):/.test(answer.error)) {
         this.stop();

@@ -6,11 +6,11 @@ import type { Finished, Machine, SnapshotOutcome } from '../replica/machine.ts';
 export type OpenMachine = (done: (machine: Machine) => void) => void;
 
 /**
- * A state machine that is opened on first use. Until then only its index is known and no entry can
- * be applied, but its replica can still vote and store entries.
+ * A state machine that is opened on first use. Until then, only its applied index is known and no
+ * entry can be applied. The replica can still vote and append entries to its log.
  */
 export class LateMachine implements Machine {
-  /** Index of the state on the disk, when it is known. */
+  /** The index of the last entry that the state machine has saved to disk, or null if unknown. */
   durable: Index | null;
   readonly #open: OpenMachine;
   #machine: Machine | null = null;
@@ -51,7 +51,8 @@ export class LateMachine implements Machine {
       this.#machine = machine;
       machine.onFatal = this.#onFatal;
       machine.onDamaged = this.#onDamaged;
-      // The files changed since they were closed. Report the damage before callers use them.
+      // A different index means that the files were modified while the state machine was closed.
+      // Report that as damage before any waiting caller uses the data.
       if (machine.applied !== this.durable) this.#onDamaged();
       for (const wait of this.#waiting?.splice(0) ?? []) wait(machine);
     });

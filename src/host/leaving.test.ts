@@ -13,7 +13,7 @@ function remove(node: TestNode, ...ids: readonly NodeId[]): readonly (string | n
   return outcomes;
 }
 
-/** The process of a node dies, and starts again. */
+/** Stops a node without warning its peers, and starts it again from the same disk. */
 function restart(cluster: TestCluster, id: NodeId): TestNode {
   const before = cluster.node(id);
   const { members } = before.replica(SECOND).raft.config;

@@ -12,7 +12,10 @@ const RETRY_MS = 100;
 export interface LeavingEvents {
   /** Called once the node is removed; `others` are the remaining members' addresses. */
   readonly onLeft: (others: readonly Address[]) => void;
-  /** Called last, with null or `code: message`. After an error the node may still be a member. */
+  /**
+   * Called when the attempt to leave has ended. `error` is null on success, or else has the form
+   * `code: message`. After an error, the node may still be a member.
+   */
   readonly onEnd: (error: string | null) => void;
 }
 

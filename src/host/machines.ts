@@ -2,10 +2,13 @@ import { QuorliteError } from '../base/errors.ts';
 import type { GroupId } from '../base/ids.ts';
 import type { Machine } from '../replica/machine.ts';
 
-/** Opens a group's state machine. `isSettled` is true if this process closed it earlier. */
+/**
+ * Opens a group's state machine. `isSettled` is true if this process closed it cleanly earlier, in
+ * which case it needs no crash recovery.
+ */
 export type MakeMachine = (group: GroupId, isSettled: boolean) => Promise<Machine>;
 
-/** Opens the machines of a node's groups, and closes those that are left when the node stops. */
+/** Opens the state machines of a node's groups, and closes any that are still open at shutdown. */
 export class Machines {
   readonly #make: MakeMachine;
   readonly #opening = new Set<Promise<void>>();

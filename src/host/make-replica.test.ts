@@ -123,7 +123,7 @@ test('makeReplica() durably records that the log lost applied entries', () => {
   );
 });
 
-test('makeReplica() durably records a gap between the state and the start of the log', () => {
+test('makeReplica() durably records a gap between the database and the start of the log', () => {
   const config = { ...EMPTY_CONFIG, voters: ['a'], members: [SELF] };
   const disk = diskWith({
     ...foundingWrite([SELF]),
@@ -134,12 +134,12 @@ test('makeReplica() durably records a gap between the state and the start of the
   assert.match(reasonOn(disk) ?? '', /begins after entry 10, but the database ends at entry 5/);
 });
 
-test('makeReplica() does not mistake overwritten entries for those of the leader', () => {
+test('makeReplica() does not apply overwritten entries that reappear after journal damage', () => {
   const disk = diskWith(foundingWrite(['a', 'b', 'c'].map((id) => ({ ...SELF, id }))));
   const { journal } = open(disk);
   for (const write of [
     { hardState: { term: 1, vote: null }, entries: entriesFrom(2, 8) },
-    // These entries overwrite uncommitted ones. The test then destroys them on disk.
+    // These entries replace uncommitted ones. Below, the test corrupts this write on disk.
     { hardState: { term: 2, vote: null }, entries: entriesFrom(3, 4, 2, 700) },
     { entries: entriesFrom(7, 2, 2), commit: 6 },
     { entries: entriesFrom(9, 1, 2), commit: 8 },
@@ -175,7 +175,7 @@ test('makeReplica() does not mistake overwritten entries for those of the leader
   }
 });
 
-/** Damages the sectors of the frame whose entries have `byte` in them, its header too. */
+/** Corrupts the journal frame whose entries contain `byte`, including the frame's header. */
 function loseFrame(disk: MemoryDisk, byte: number): void {
   for (const name of disk.list('/data/journal')) {
     const segment = `/data/journal/${name}`;

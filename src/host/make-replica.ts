@@ -40,7 +40,7 @@ export interface ReplicaEvents {
 /** A new replica, and the snapshot whose installation a crash interrupted, if any. */
 export interface MadeReplica {
   readonly replica: Replica;
-  /** The snapshot that precedes the log but is not yet in the state machine, or null. */
+  /** The snapshot that must still be loaded into the state machine, or null. */
   readonly unfinished: Snapshot | null;
 }
 
@@ -63,9 +63,10 @@ export function makeReplica(parts: ReplicaParts): MadeReplica {
   const { clock, logger, transport, journal, snapshots } = ports;
   const start = reconcile(parts.restored, machine.applied, snapshots.list(group));
   if (start.lost !== null)
-    logger.warn?.('Waiting for a copy of the state from another node', { reason: start.lost });
+    logger.warn?.('Waiting for a copy of the data from another node', { reason: start.lost });
   if (start.restored.recovering && (parts.restored?.recovering ?? null) === null) {
-    // The journal did not detect this damage itself. Record it so that it survives a restart.
+    // The log and the database do not match, which the journal cannot detect on its own. Mark the
+    // group as damaged in the journal, so that the node still knows after a restart.
     journal.damaged(group, start.lost ?? 'the state is ahead of the log', () => {});
     journal.flush();
   }
@@ -128,9 +129,9 @@ export interface Start {
 }
 
 /**
- * Compares the log with the state machine at startup. If the machine is behind, entries are
- * reapplied. If it is behind the start of the log, it needs a snapshot, from disk or from another
- * node. It can be ahead only if the log lost entries.
+ * Compares the log with the state machine at startup. If the state machine is behind, the missing
+ * entries are reapplied. If they are no longer in the log, it needs a snapshot, from disk or from
+ * another node. If the state machine is ahead, the log must have lost entries.
  */
 export function reconcile(
   group: RestoredGroup | null,

@@ -24,7 +24,7 @@ type ChangeDone = Parameters<Replica['changeConfig']>[2];
 
 const ECHO = { readSequence: 0, sentAtMs: 0, recovering: false, fit: true } as const;
 
-/** Sets up the leader `a`. Follower `b` responds on demand; follower `c` never responds. */
+/** Sets up the leader `a`. Follower `b` responds when `agree()` is called, and `c` never does. */
 function leading() {
   const voters = ['a', 'b', 'c'];
   const raft = new Raft(
@@ -124,7 +124,7 @@ test('Membership.join() fails on a node that lost leadership', () => {
   assert.match(told.join(), /^not-leader: /);
 });
 
-test('Membership.remove() keeps a member until no database needs it, and says so', () => {
+test('Membership.remove() waits until no database needs the member, or reports a timeout', () => {
   const { clock, agree, needed, membership } = leading();
   const told: MembershipOutcome[] = [];
   const remove = (): void => {
@@ -173,7 +173,7 @@ test('Membership.isMember() counts only committed members', () => {
   assert.equal(membership.isMember(memberOf('d', 'd')), true);
 });
 
-test('ClusterRequests does not confuse a new data directory with the one being removed', () => {
+test('a node can rejoin with a new data directory only after its removal has completed', () => {
   const { clock, agree, membership, replica } = leading();
   const handlers = new Map<number, CallHandler>();
   const handle = (group: number, topic: number, one: CallHandler): void => {

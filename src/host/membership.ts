@@ -22,7 +22,10 @@ const LOST_MS = 10_000;
 /** Timeout for automatic membership changes. */
 const CHANGE_MS = 5000;
 
-/** Catch-up rounds before a slow learner is logged (Raft thesis, 4.2.1). */
+/**
+ * A warning is logged each time a learner has spent this many replication rounds without catching
+ * up (Raft thesis, 4.2.1).
+ */
 const ROUNDS_MAX = 10;
 
 /** The result of a membership change: null on success, otherwise `code: message`. */
@@ -49,11 +52,11 @@ export class Membership {
   readonly #rounds = new Map<NodeId, Round>();
   #timer: Timer | null = null;
   #closed = false;
-  /** When the configuration or the leader changed. */
+  /** The time of the last configuration change or leader change. */
   #changedAt = 0;
-  /** The target members set by `follow`, or null. */
+  /** The members that this group should have, or null if `follow` has not been called. */
   #wanted: readonly Member[] | null = null;
-  /** Whether a change towards `#wanted` is in progress. */
+  /** Whether a membership change started by `#follow` is in progress. */
   #isFollowing = false;
 
   constructor(options: {
@@ -62,7 +65,7 @@ export class Membership {
     readonly logger: Logger;
     readonly electionTimeoutMs: number;
     readonly absence: Absence;
-    /** Whether a database still has a node as a member. */
+    /** Whether node `id` is still a member of any database, and so cannot leave the cluster. */
     readonly isNeeded: (id: NodeId) => boolean;
   }) {
     this.#replica = options.replica;
@@ -177,9 +180,10 @@ export class Membership {
   }
 
   /**
-   * Makes one change towards `#wanted`. Removals come first, because new members may reuse the ids.
-   * After a failure, `joinsFirst` reverses the order: the last voter cannot be removed before its
-   * successor has joined.
+   * Adds, updates or removes one member, to bring the group closer to the target members. Removals
+   * normally come first, because a new member may reuse an old id. After a failure the retry uses
+   * the opposite order (`joinsFirst`), because the last voter cannot be removed until its successor
+   * has joined.
    */
   #follow(joinsFirst = false): void {
     const wanted = this.#wanted;
@@ -204,7 +208,8 @@ export class Membership {
   /** Whether a connected learner is waiting to be promoted. */
   #isWaiting(): boolean {
     const { members, learners, voters } = this.config;
-    // Check every voter: `Absence` only keeps counting for nodes that are polled.
+    // Check every voter, without stopping at the first lost one. A node's measured downtime
+    // restarts at zero unless the node is checked regularly.
     const lost = voters.filter((id) => this.#isLost(id));
     const isPlaceFree = lost.length > 0 || voters.length % 2 === 0;
     return members.some(({ id, role }) => {
@@ -222,7 +227,8 @@ export class Membership {
     return {
       isCurrent: (id) => this.#absence.of(id) === 0 && this.#isClose(id),
       isLost: (id) => this.#isLost(id),
-      // The delay lets this node learn of databases that were being created at the last change.
+      // Wait a moment after a configuration or leader change before removing a node. It may be a
+      // member of a new database that this node has not heard of yet.
       isFree: (id) => settledMs >= WATCH_MS && !this.#isNeeded(id),
     };
   }
@@ -239,8 +245,9 @@ export class Membership {
   }
 
   /**
-   * If this leader is leaving, transfers leadership to a voter that stays. A leaving node no longer
-   * learns which members the databases need.
+   * If this leader is leaving the cluster, transfers leadership to a voter that stays. The
+   * databases stop replicating to a leaving node, so it could not tell which members they still
+   * need. Returns whether a transfer was started.
    */
   #yield(): boolean {
     const { members, voters } = this.config;
@@ -253,7 +260,10 @@ export class Membership {
     return this.#replica.transferLeadership(successor.id).ok;
   }
 
-  /** Makes an automatic change. If it would cost the leader its vote, transfers leadership. */
+  /**
+   * Makes an automatic membership change. If the change would remove or demote this leader, it
+   * tries to transfer leadership instead, and leaves the change to the next leader.
+   */
   #perform(steps: readonly ConfigStep[], done: (outcome: MembershipOutcome) => void): void {
     const { leader } = this.#replica.raft;
     const isOwn = steps.some(
@@ -264,7 +274,10 @@ export class Membership {
     else this.#change({ steps }, this.#clock.now() + CHANGE_MS, done);
   }
 
-  /** Whether a learner has caught up: it finished a catch-up round within an election timeout. */
+  /**
+   * Whether a learner has caught up. Each replication round ends when the learner has all entries
+   * that existed at its start. The learner has caught up once a round fits in an election timeout.
+   */
   #isClose(id: NodeId): boolean {
     const now = this.#clock.now();
     const { last, progress } = this.#replica.raft.status();
@@ -277,7 +290,7 @@ export class Membership {
     if (now - round.startedAt <= this.#electionTimeoutMs) return true;
     const rounds = round.rounds + 1;
     if (rounds % ROUNDS_MAX === 0) {
-      this.#logger.warn?.('A new node does not keep up with the writes', { node: id, rounds });
+      this.#logger.warn?.('A new node cannot keep up with the writes', { node: id, rounds });
     }
     this.#rounds.set(id, { startedAt: now, goal: last, rounds });
     return false;
@@ -289,12 +302,15 @@ export class Membership {
     return configIndex > commit;
   }
 
-  /** Succeeds if the current configuration is committed; otherwise calls `again` later. */
+  /**
+   * Calls `done` if the current configuration is committed. Otherwise calls `again` after a short
+   * delay, or fails if the deadline has passed.
+   */
   #settle(deadline: number, done: (outcome: MembershipOutcome) => void, again: () => void): void {
     if (!this.#replica.isLeader) done('not-leader: This node is not the leader');
     else if (!this.#isPending) done(null);
     else if (this.#clock.now() < deadline) this.#later(done, again);
-    else done(explain({ kind: 'unknown', reason: 'no majority confirmed it in time' }, ''));
+    else done(explain({ kind: 'unknown', reason: 'no majority confirmed the change in time' }, ''));
   }
 
   #whenGone(member: Member, deadline: number, done: (outcome: MembershipOutcome) => void): void {
@@ -303,7 +319,7 @@ export class Membership {
       this.#later(done, () => {
         this.#whenGone(member, deadline, done);
       });
-    } else done(`timeout: ${member.id} is still needed: it leaves once no database depends on it`);
+    } else done(`timeout: ${member.id} is still needed. It will leave once no database uses it`);
   }
 
   #later(done: (outcome: MembershipOutcome) => void, again: () => void): void {
@@ -329,7 +345,10 @@ export class Membership {
     });
   }
 
-  /** Whether the refusal is temporary (pending change or new leader) and time remains. */
+  /**
+   * Whether a refused membership change should be retried. That is the case until the deadline, if
+   * another change is pending or the leader is not ready yet.
+   */
   #mayRetry(outcome: ProposalOutcome, deadline: number): boolean {
     if (outcome.kind !== 'refused') return false;
     const passing = outcome.reason === 'pending' || outcome.reason === 'not-ready';

@@ -178,7 +178,7 @@ test('NodeHost does not install a snapshot that was corrupted on disk', async ()
   again.host.close();
 });
 
-test('NodeHost rejects no peer because of a rolled-back configuration', async () => {
+test('NodeHost does not treat a peer as removed if its addition was rolled back', async () => {
   const clock = new ManualClock();
   const { host, machine } = start(await interrupted(clock), clock);
   machine.takeOver(50);
@@ -200,13 +200,14 @@ test('NodeHost rejects no peer because of a rolled-back configuration', async ()
     founders: '',
     recovering: [],
   };
-  // `b` adds `d` and fails. `c` overwrites that entry and adds `d` again, not yet seen here.
+  // Leader `b` adds `d` and then fails. The next leader, `c`, overwrites that entry. This node must
+  // still admit `d`, because `c` may have added it again in an entry that has not arrived yet.
   const previous = { index: 50, term: 1 };
   hear({ from: 'b', term: 2, previous, entries: [config(51, 2, withD)], commit: 50 });
   const noop: Entry = { index: 51, term: 3, kind: 'noop', data: NO_BYTES };
   hear({ from: 'c', term: 3, previous, entries: [noop], commit: 51 });
   assert.equal(host.admit(hello), null);
-  // A committed configuration removes the node permanently.
+  // Once the removal of `d` is committed, `d` is refused.
   const after = { index: 51, term: 3 };
   hear({ from: 'c', term: 3, previous: after, entries: [config(52, 3, withD)], commit: 52 });
   const without = config(53, 3, encodeConfig(CONFIG));

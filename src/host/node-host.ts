@@ -50,7 +50,7 @@ export class NodeHost implements TransportEvents {
   readonly groups: Groups;
   /** Layouts, leases and coordination for the groups that use chain replication. */
   readonly chains: Chains;
-  /** Requests about the cluster: join and remove. */
+  /** Handles requests to add a node to the cluster or to remove one. */
   readonly requests: ClusterRequests;
   readonly measures: Measures = new Measures();
   readonly #options: NodeHostOptions;
@@ -150,7 +150,8 @@ export class NodeHost implements TransportEvents {
     const restored = this.#ports.restored(CLUSTER_GROUP);
     this.#ports.transport.setHello(this.#hello());
     if (restored !== null && membersIn(restored).length > 0) {
-      // The node crashed during bootstrap, before it stored or announced a cluster id.
+      // The cluster id is missing if the node crashed during bootstrap. No other node has seen an
+      // id in that case, so it is safe to generate a new one.
       if (this.#cluster === null) this.#belongTo(this.#newCluster());
       this.#enter(restored);
       return true;
@@ -178,7 +179,7 @@ export class NodeHost implements TransportEvents {
     this.#connect();
   }
 
-  /** Removes the leftovers of an interrupted bootstrap, which no other node has seen. */
+  /** Deletes the first database if an interrupted bootstrap left it behind. */
   #forgetFirst(): void {
     const { journal, snapshots } = this.#ports;
     this.#isNew = true;
@@ -256,8 +257,8 @@ export class NodeHost implements TransportEvents {
     const [, code, text = ''] = REFUSAL.exec(reason) ?? [];
     if (code === undefined) return;
     if (code === 'not-member') this.#roster.onRefused();
-    // A refusal from another cluster only means that a join address is wrong, unless this node
-    // knows no other members. All other refusals are fatal.
+    // Stop the node, unless the peer merely belongs to another cluster and this node has other
+    // members to work with. In that case, only one of its addresses is wrong.
     const isEnd = code !== 'wrong-cluster' || this.config.members.length <= 1;
     if (isEnd) this.fail(new QuorliteError(code as ErrorCode, text));
   }
@@ -341,7 +342,9 @@ export class NodeHost implements TransportEvents {
       first = await foundingWriteOnCopy(FIRST_GROUP, members, snapshots, write);
     } catch (error) {
       if (isOptional && !this.#stopped) {
-        logger.error?.('The new cluster begins without data', { reason: messageOf(error) });
+        logger.error?.('Cannot load the initial data. The new cluster starts empty', {
+          reason: messageOf(error),
+        });
         this.#bootstrap(foundingWrite(members));
       } else this.fail(QuorliteError.from(error, 'disk'));
       return;

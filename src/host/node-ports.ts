@@ -15,7 +15,7 @@ import type { JoinPlan } from './founding.ts';
 import type { Group } from './group.ts';
 import type { Participation } from './participation.ts';
 
-/** The group whose members are those of the cluster. Its database is the catalog. */
+/** The replication group that defines the cluster's members. Its database is the catalog. */
 export const CLUSTER_GROUP: GroupId = 0;
 
 /** The group of the first database, which is created together with the cluster. */
@@ -27,16 +27,17 @@ export interface RestoredGroup {
   readonly mark: SnapshotMark | null;
   readonly entries: readonly Entry[];
   readonly commit: Index;
-  /** Why acknowledged entries may be missing; null when none can be. */
+  /** The reason why acknowledged entries may be missing, or null if the log is complete. */
   readonly recovering: string | null;
 }
 
-/** The journal as the node uses it. */
+/** The journal operations that a node needs. */
 export interface NodeJournal {
   append(group: GroupId, write: Write, done: () => void): void;
   flush(): void;
-  /** Records durably that acknowledged entries may be missing; `healed` clears this. */
+  /** Records durably that the group's log may lack acknowledged entries. */
   damaged(group: GroupId, reason: string, done: () => void): void;
+  /** Records durably that the group's log is complete again. */
   healed(group: GroupId, done: () => void): void;
   /** Discards the group's log. */
   forget(group: GroupId, done: () => void): void;
@@ -55,7 +56,7 @@ export interface NodePorts {
   openMachine(group: GroupId, done: (error: Error | null, machine: Machine | null) => void): void;
   /** Closes a state machine; calls `done` once its files can be reopened. */
   closeMachine(machine: Machine, done: () => void): void;
-  /** Removes a group that is not in memory from the disk. */
+  /** Deletes a group's log and files. The group must not be open. */
   removeGroup(group: GroupId): void;
   readonly snapshots: SnapshotStore;
   /** Remembers, durably, which cluster this data directory belongs to. */
@@ -79,7 +80,10 @@ export interface NodeHostOptions extends Participation {
   /** When to sync the state machine to disk; null for the default. */
   readonly persist: PersistOptions | null;
   readonly trailingBytes: number;
-  /** Leaders may answer reads by lease; off unless the operator trusts the clocks. */
+  /**
+   * Whether a leader may serve reads under a time-based lease, without contacting a majority. This
+   * is safe only if the nodes' clocks run at nearly the same rate.
+   */
   readonly leases: boolean;
   /** Chunk size for snapshot transfers, in bytes. */
   readonly snapshotPieceBytes: number;
@@ -87,7 +91,10 @@ export interface NodeHostOptions extends Participation {
   readonly sleepAfterMs: number;
 }
 
-/** Whether a node only keeps the log of a group. A witness has the catalog, but no databases. */
+/**
+ * Whether a node stores only the log of `group`, and not its data. For a witness, that is true of
+ * every group except the catalog.
+ */
 export function isWitness({ role }: Pick<Member, 'role'>, group: GroupId): boolean {
   return role === 'witness' && group !== CLUSTER_GROUP;
 }
@@ -96,8 +103,9 @@ export function isWitness({ role }: Pick<Member, 'role'>, group: GroupId): boole
 export interface NodeHostEvents {
   /** Called once the node is a cluster member; `group` is the cluster group. */
   onEntered(group: Group): void;
-  /** Called when a group becomes available to clients; `onAsleep` is the reverse. */
+  /** Called when a group becomes available to clients. */
   onAwake(group: Group): void;
+  /** Called when a group is unloaded from memory and stops serving clients. */
   onAsleep(group: GroupId): void;
   /** Called when the node has stopped because of a fatal error. */
   onStopped(error: Error): void;

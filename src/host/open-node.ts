@@ -29,7 +29,7 @@ import type { Participation } from './participation.ts';
 import { SpaceWatch } from './space-watch.ts';
 import { SystemClock, SystemRandom } from './system.ts';
 
-/** How long stopping waits for another node to take leadership over. */
+/** How long a leader that is shutting down waits for another node to take over. */
 const HAND_OVER_MS = 2000;
 
 /** The snapshot chunk size: large enough to be efficient, small enough not to delay messages. */
@@ -78,11 +78,14 @@ export interface OpenNodeOptions extends Participation {
   readonly ports?: Partial<SystemPorts>;
 }
 
-/** Replacements for the clock, randomness, file system and TCP of the machine. */
+/** Replacements for the system's clock, random numbers, file system and network. */
 export interface SystemPorts {
   readonly clock: Clock;
   readonly random: Random;
-  /** With a custom disk no lock is taken; the caller must ensure one node per directory. */
+  /**
+   * A custom file system. The data directory is not locked when this is set, so the caller must
+   * ensure that only one node uses it.
+   */
   readonly disk: Disk;
   readonly transport: TransportFactory;
 }
@@ -106,22 +109,28 @@ export interface OpenedNode {
   readonly transport: Transport;
   readonly storage: NodeStorage;
   readonly space: SpaceWatch;
-  /** Groups that have files on this node, whether it takes part in them or not. */
+  /** Returns the groups that have files on this node, including groups that are not in use. */
   groupsStored(): readonly GroupId[];
   /** @throws {QuorliteError} `disk-full` if writing `bytes` would leave too little free space */
   checkFreeSpace(bytes: number): void;
-  /** Starts the node; `onEntered` follows. Returns false if it must wait for other nodes. */
+  /**
+   * Starts the node. `events.onEntered` is called once it is a cluster member. Returns false if it
+   * must first wait for other nodes.
+   */
   start(): boolean;
   /**
    * Removes this node from the cluster and all databases, unless it is the only member. Call `stop`
-   * afterwards; the node then restarts as a new node. Returns null on success, or `code: message`
-   * if the node may still be a member.
+   * afterwards. If a removed node is started again, it starts as a new node. Returns null on
+   * success, or an error of the form `code: message` if the node may still be a member.
    */
   leaveCluster(): Promise<string | null>;
   stop(): Promise<void>;
 }
 
-/** Opens the data directory, recovers it, listens for other nodes. Undoes all of it on failure. */
+/**
+ * Opens and recovers the data directory, and listens for other nodes. If any step fails, everything
+ * that was opened is closed again.
+ */
 export function openNode(options: OpenNodeOptions): Promise<OpenedNode> {
   return Undo.onFailure((undo) => open(options, undo));
 }
@@ -172,7 +181,7 @@ async function open(options: OpenNodeOptions, undo: Undo): Promise<OpenedNode> {
     },
     options.events,
   );
-  // The disk may have been found full before the host existed.
+  // Apply the current disk space status. Changes reported before `host` was created were ignored.
   host.refuseWrites(space.low);
   late.host = host;
   undo.defer(() => host.close());
@@ -283,7 +292,8 @@ function joinPlanOf(options: OpenNodeOptions, storage: NodeStorage): JoinPlan {
 }
 
 /**
- * Checks the role against the stored one: peers rely on whether this node stores data.
+ * Checks that the node has not switched to or from the witness role since it joined. A witness
+ * stores no data, and the other members rely on knowing which nodes do.
  *
  * @throws {QuorliteError} `configuration` when it would become a witness, or cease to be one
  */
@@ -385,7 +395,8 @@ async function makeTransport(
       zone,
       version,
       entryFormat,
-      // Must be set now: peers may connect before the host starts, and get only one handshake.
+      // The handshake must list the initial members from the start. A peer may connect before
+      // `host.start()` updates the handshake, and it is sent only once per connection.
       founders: parts.founders,
       recovering: [],
       peerAddress: ownAddress(options),

@@ -9,7 +9,7 @@ import type { Disk } from '../storage/disk.ts';
 import { Journal, JOURNAL_DEFAULTS } from '../storage/journal.ts';
 import type { RestoredGroup } from './node-ports.ts';
 
-/** How a node's storage is opened; the data directory's lock is held by the caller. */
+/** Options of `openStorage`. The caller must hold the lock on the data directory. */
 export interface StorageOptions {
   readonly disk: Disk;
   readonly path: string;
@@ -89,7 +89,7 @@ function storedId(disk: Disk, path: string): NodeId | null {
     const id = typeof stored === 'object' && stored !== null && 'nodeId' in stored && stored.nodeId;
     return typeof id === 'string' ? id : null;
   } catch {
-    // Opening the directory reports what is wrong with the file.
+    // Ignore the error here. `DataDirectory.open` reads the file next, and reports the problem.
     return null;
   }
 }

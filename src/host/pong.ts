@@ -1,13 +1,13 @@
 const INDEX_BYTES = 8;
 
-/** The answer to the call `ping`: the applied index, as a little-endian u64. */
+/** Encodes the response to a ping, which is the applied index as a little-endian u64. */
 export function encodePong(appliedIndex: number): Uint8Array {
   const body = new Uint8Array(INDEX_BYTES);
   new DataView(body.buffer).setBigUint64(0, BigInt(appliedIndex), true);
   return body;
 }
 
-/** Reads that answer. Older nodes send an empty one; further bytes are ignored. */
+/** Decodes the response to a ping. Older versions send an empty one. Extra bytes are ignored. */
 export function decodePong(body: Uint8Array): { readonly appliedIndex?: number } {
   if (body.length < INDEX_BYTES) return {};
   return { appliedIndex: Number(new DataView(body.buffer, body.byteOffset).getBigUint64(0, true)) };

@@ -16,10 +16,10 @@ export interface StoredNode {
 }
 
 /**
- * Reads the catalog with all entries of this node's log. Some may not be committed, so they are
- * applied to a copy of the database.
+ * Reads the catalog of a stopped node, after applying every entry in its log. The entries are
+ * applied to a temporary copy of the catalog, because some of them may not be committed.
  *
- * @throws {QuorliteError} `corrupt` when only another node could complete the catalog
+ * @throws {QuorliteError} `corrupt` if this node's catalog is damaged or incomplete
  */
 export async function readCatalog<M extends Machine, T>(
   stored: StoredNode,
@@ -61,7 +61,7 @@ async function catchUp(machine: Machine, { storage, snapshots }: StoredNode): Pr
 function incomplete(reason: string): QuorliteError {
   return new QuorliteError(
     'corrupt',
-    'Cannot recover this node: its list of databases is incomplete: ' +
-      `${reason}. Recover another node`,
+    'Cannot recover this node: its list of databases is incomplete ' +
+      `(${reason}). Recover another node`,
   );
 }

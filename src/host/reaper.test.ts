@@ -10,7 +10,7 @@ import { Reaper } from './reaper.ts';
 
 const LIMIT_MS = 60_000;
 
-/** Creates a reaper on `a`, the leader of `b` and `c`, and records its removals. */
+/** Creates a `Reaper` on the leader `a` of a three-node cluster, and records whom it removes. */
 function setup() {
   const clock = new ManualClock();
   const away = new Set<NodeId>();
@@ -51,11 +51,11 @@ test('Reaper removes members that stay unreachable, one at a time', () => {
   away.delete('b');
   for (const end of ends) end();
   clock.advance(1000);
-  assert.deepEqual(removed, ['b', 'c'], 'the absence of c was counted while b was removed');
+  assert.deepEqual(removed, ['b', 'c'], 'downtime of c kept counting while b was being removed');
   reaper.close();
 });
 
-test('Reaper does not count the time in which its node did not lead', () => {
+test('Reaper does not count downtime from periods when this node was not the leader', () => {
   const { clock, away, removed, state, reaper } = setup();
   away.add('b');
   clock.advance(2000);

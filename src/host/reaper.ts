@@ -50,7 +50,10 @@ export class Reaper {
     });
   }
 
-  /** Returns the members to remove. Polls all members, because `Absence` resets otherwise. */
+  /**
+   * Returns the members that have been unreachable for too long. Every member is checked each time,
+   * because a node's measured downtime restarts at zero unless it is checked regularly.
+   */
   #due(): readonly Member[] {
     const { absence, limits, led } = this.#options;
     const config = led();
@@ -67,8 +70,8 @@ export class Reaper {
     this.#isRemoving = true;
     remove(node, REMOVAL_MS, (error) => {
       this.#isRemoving = false;
-      if (error === null) logger.warn?.('Removed a node that was out of reach', { node });
-      else logger.warn?.('Cannot remove a node that is out of reach', { node, error });
+      if (error === null) logger.warn?.('Removed an unreachable node', { node });
+      else logger.warn?.('Cannot remove an unreachable node', { node, error });
     });
   }
 }

@@ -101,7 +101,7 @@ test('makeClusterAlone() keeps and commits every entry, with one member left', a
   }
 });
 
-test('makeClusterAlone() can be interrupted at any call to the disk, and done again', async () => {
+test('makeClusterAlone() can be repeated after a crash at any disk operation', async () => {
   const before = diskOfMember();
   const seen = new Set<string>();
   const chance = new Sfc32(4, 5);
@@ -130,12 +130,13 @@ test('makeClusterAlone() can be interrupted at any call to the disk, and done ag
       }
     }
   }
-  // The cluster group's configuration is written last, so it may be the only one missing.
+  // A crash may leave only the cluster group with its old voters, because it is written last. That
+  // outcome is allowed, but need not occur.
   seen.delete('new abc a');
   assert.deepEqual([...seen].sort(), ['new a a', 'new abc abc', 'old abc abc']);
 });
 
-test('makeClusterAlone() continues from a state that is ahead of the log', async () => {
+test('makeClusterAlone() continues from a database that is ahead of its log', async () => {
   const disk = diskOfMember();
   const { damage, last } = examineGroup(SECOND, 30, openDisk(disk));
   assert.match(damage ?? '', /the log ends at entry 20, but the database is at entry 30/);
@@ -149,7 +150,7 @@ test('makeClusterAlone() continues from a state that is ahead of the log', async
   assert.deepEqual([log?.mark?.index, log?.entries.length, log?.commit], [30, 1, 31]);
 });
 
-test('makeClusterAlone() ends recovery, and does not touch an unusable group', async () => {
+test('makeClusterAlone() clears the damaged flag, and skips an unusable group', async () => {
   const disk = diskOfMember();
   const { storage } = openDisk(disk);
   const members = [...membersIn(storage.restored(SECOND))];

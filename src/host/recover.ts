@@ -18,7 +18,7 @@ export interface KeptGroup {
   readonly last: Position;
   /** Why the log may have lost entries; null if it is known to be complete. */
   readonly damage: string | null;
-  /** The state is incomplete, and only another node could complete it. */
+  /** Whether the group's data is incomplete and cannot be rebuilt without another node. */
   readonly isUnusable: boolean;
 }
 
@@ -49,8 +49,9 @@ export function examineGroup(
  * Durably turns this node into a single-node cluster. All log entries are kept and committed,
  * because any of them may have been acknowledged.
  *
- * The cluster id changes first, so old members never see the new configurations. The cluster group
- * is written last: after an interruption the node has no leader, and the call can be repeated.
+ * The cluster id is changed first, so that old members can no longer connect and see the new
+ * configurations. The cluster group's configuration is written last. If the call is interrupted,
+ * the node therefore cannot become the cluster's leader, and the call can be repeated.
  */
 export async function makeClusterAlone(
   storage: NodeStorage,
@@ -81,7 +82,7 @@ function memberOf(storage: NodeStorage): Member {
   const members = membersIn(storage.restored(CLUSTER_GROUP));
   const known = members.find((member) => member.incarnation === incarnation);
   const self = known ?? { id, incarnation, peerAddress: '', clientAddress: '', ...PLAIN_ROLE };
-  // A witness stores only logs. As the only member it must build the databases from those logs.
+  // A witness stores only logs. Make it a regular voter, so that it builds the databases from them.
   return self.role === 'witness' ? { ...self, role: 'voter' } : self;
 }
 

@@ -56,7 +56,10 @@ export class ClusterRequests {
     }
   }
 
-  /** Removes `id`; `done` gets null once no database needs it any more, or `code: message`. */
+  /**
+   * Removes node `id` from the cluster, which waits until no database needs it. Calls `done` with
+   * null on success, or with an error of the form `code: message`.
+   */
   remove(id: NodeId, timeoutMs: number, done: (error: string | null) => void): void {
     this.#take(TOPIC.remove, { id, timeoutMs }, done);
   }
@@ -91,7 +94,8 @@ export class ClusterRequests {
       answer(null, encodeJoinAnswer({ cluster, members: membership.config.members }));
     };
     if (membership.isMember(member)) {
-      // An initial member has arrived. Its vote may complete the majority for the first election.
+      // The node is already listed, typically as an initial member of a new cluster. Start an
+      // election soon, because its vote may complete the majority needed to elect the first leader.
       replica.raft.standSoon();
       this.#port.schedule();
       accept();

@@ -23,7 +23,10 @@ export class Roster {
     return this.#members;
   }
 
-  /** The members plus those removed since the last `forget`, which must learn of their removal. */
+  /**
+   * The current members, plus those removed since the last call of `forget`. The node stays
+   * connected to recently removed members, so that they learn of their removal.
+   */
   get all(): readonly Member[] {
     return [...this.#members, ...this.#gone];
   }

@@ -8,13 +8,13 @@ import { TOPIC } from '../replica/topics.ts';
 import { needsCare } from './duties.ts';
 import type { RestoredGroup } from './node-ports.ts';
 
-/** Timeout for the other members to persist their state. */
+/** How long the leader waits for the other members to save an idle group's data to disk. */
 const SETTLE_MS = 10_000;
 
 /** Maximum size of the uncompacted log that a sleeping group keeps in memory. */
 const LOG_BYTES_MAX = 16_384;
 
-/** A group that is about to sleep, and the position where its log must end on all members. */
+/** An idle group that is about to be unloaded. Its log must end at `at` on all members. */
 export interface Sleeping {
   readonly group: GroupId;
   readonly at: Position;
@@ -22,22 +22,26 @@ export interface Sleeping {
 
 /** A follower's handlers for the leader's requests to put a group to sleep. */
 export interface SleepHandlers {
-  /** Persists the state. Calls `done` with the log's end, or null if the group cannot sleep. */
+  /**
+   * Saves the group's data to disk. Calls `done` with the position of the last log entry, or with
+   * null if the group cannot be unloaded now.
+   */
   readonly settle: (group: GroupId, done: (at: Position | null) => void) => void;
   /** Unloads the group if it is still idle at the agreed log position. */
   readonly sleep: (sleeping: Sleeping) => void;
 }
 
 /**
- * The protocol that puts a group to sleep on all members together. The leader asks each member
- * whether it has stored all entries and is idle. If all agree, it tells them to sleep and sleeps
- * too. A member that misses the message starts an election, which wakes the others.
+ * The protocol that puts an idle group to sleep (unloads it from memory) on all members together.
+ * The leader asks each member whether it has stored all entries and is idle. If all agree, the
+ * leader tells them to sleep, and sleeps too. A member that misses this message gets no more
+ * heartbeats and starts an election, which wakes the others.
  */
 export class SleepAgreement {
   readonly #calls: Calls;
   readonly #channel: GroupId;
 
-  /** `channel` is the group that carries these calls. It never sleeps. */
+  /** The protocol's messages are addressed to the group `channel`, which must always be open. */
   constructor(calls: Calls, channel: GroupId, handlers: SleepHandlers) {
     this.#calls = calls;
     this.#channel = channel;
@@ -99,13 +103,16 @@ export function sleepPosition(replica: Replica, hasMachine: boolean): Position |
   return { index: last, term };
 }
 
-/** Copies a replica's log, in the form recovered from the journal, before its group sleeps. */
+/**
+ * Copies a replica's log before its group is unloaded. The copy has the same form as a log
+ * recovered from the journal, so the group can later be reopened from it.
+ */
 export function logOf({ raft }: Replica): RestoredGroup {
   const { term, vote, first, last, commit } = raft.status();
   const start = first - 1;
   const config = raft.configAt(start);
   const mark = config === null ? null : { index: start, term: raft.term(start) ?? 0, config };
-  // Copy the data, so that the core's buffers can be freed.
+  // Copy each entry's bytes, so that they do not keep a larger shared buffer alive.
   const entries = raft
     .entries(start, last)
     .map((entry) => ({ ...entry, data: entry.data.slice() }));

@@ -35,7 +35,7 @@ class Fixture {
   failure: string | null = null;
   /** The requests sent to other nodes. */
   readonly questions: ({ readonly to: string } & Question)[] = [];
-  /** The operations on the log and the state, in order. */
+  /** The calls made to the stub replica, in order. */
   readonly events: string[] = [];
   readonly replica = {
     group: GROUP,
@@ -128,7 +128,7 @@ class Fixture {
     return decodeAnswer(body).kind;
   }
 
-  /** A complete snapshot in the store. */
+  /** Writes a complete snapshot to the store and returns it. */
   finish(): Snapshot {
     const local = this.store.begin(GROUP);
     this.disk.replace(local.path, STATE);
@@ -139,7 +139,7 @@ class Fixture {
   }
 }
 
-test('send() creates a snapshot, sends all of it, and pins the log after it', () => {
+test('send() creates and sends a snapshot, and prevents log compaction meanwhile', () => {
   const fixture = new Fixture();
   const { clock, events, questions, traffic } = fixture;
   traffic.send({ to: 'c', minimum: MARK });
@@ -195,7 +195,8 @@ test('repair() keeps asking the leader for a recent enough snapshot until one ar
   const asked = questions[0] ?? assert.fail();
   assert.deepEqual([asked.to, asked.topic, asked.group], ['c', TOPIC.copy, GROUP]);
   assert.equal(new ByteReader(asked.body).u53(), MARK.index);
-  // A repair installs a snapshot even if the log covers it, but not an outdated one.
+  // A damaged node refuses a snapshot older than its applied index. It installs one at that index,
+  // although its log already has those entries.
   assert.equal(fixture.receive(MARK.index - 1), 'refused');
   assert.deepEqual([questions.length, fixture.events], [3, []]);
   assert.equal(fixture.receive(MARK.index), 'installed');

@@ -18,7 +18,7 @@ import { Intake } from './intake.ts';
 import { isWitness } from './node-ports.ts';
 import { decodeAnswer, decodePiece, encodeAnswer, encodePiece } from './snapshot-wire.ts';
 
-/** How often a node whose state is damaged asks the leader for a copy. */
+/** Interval at which a node with a damaged database asks the leader for a snapshot. */
 const ASK_MS = 500;
 
 /** Timeout for a witness to reset its log to a snapshot position. */
@@ -27,7 +27,7 @@ const MARK_MS = 5000;
 /** The placeholder hash of the empty snapshot sent to a witness. */
 const NO_HASH = '0'.repeat(64);
 
-/** A snapshot, or why there is none. */
+/** The result of requesting a snapshot, which is either the snapshot or an error message. */
 type Provided = { readonly snapshot: Snapshot } | { readonly error: string };
 
 /** Sends and receives the snapshots of a group. */
@@ -58,7 +58,10 @@ export class SnapshotTraffic {
     readonly pieceBytes: number;
     /** Whether this node is a witness, which stores no snapshot data. */
     readonly isWitness: boolean;
-    /** Called if the snapshot that precedes the log is damaged. The node must stop. */
+    /**
+     * Called if the snapshot needed to finish an interrupted installation is damaged. The node must
+     * then stop.
+     */
     readonly onUnusable: (error: QuorliteError) => void;
   }) {
     this.#replica = options.replica;
@@ -75,7 +78,7 @@ export class SnapshotTraffic {
     this.#intake = this.#makeIntake();
     this.#calls.handle(this.#group, TOPIC.snapshot, (_from, body, answer) => {
       const piece = decodePiece(body);
-      if (piece === null) answer('invalid-request: Malformed piece of a snapshot', NO_BYTES);
+      if (piece === null) answer('invalid-request: Malformed snapshot chunk', NO_BYTES);
       else this.#intake.onPiece(piece, (said) => answer(null, encodeAnswer(said)));
     });
     this.#calls.handle(this.#group, TOPIC.copy, (from, body, answer) => {
@@ -83,7 +86,7 @@ export class SnapshotTraffic {
     });
   }
 
-  /** Sends a snapshot to a follower, as requested by the core. */
+  /** Sends a snapshot to a follower that needs entries which are no longer in the log. */
   send(request: SnapshotRequest): void {
     const to = this.#replica.core.config.members.find(({ id }) => id === request.to);
     if (to !== undefined && isWitness(to, this.#group)) this.#sendMark(to.id);
@@ -123,12 +126,15 @@ export class SnapshotTraffic {
     this.#catchUp.close();
   }
 
-  /** A witness only needs to know where the log begins. */
+  /**
+   * Sends a witness an empty snapshot. A witness stores no data, so it only needs the position at
+   * which the leader's log begins.
+   */
   #sendMark(to: NodeId): void {
     const start = this.#replica.core.first - 1;
     const mark = must(
       this.#replica.core.markAt(start),
-      () => `No snapshot mark for the log start ${start}`,
+      () => `The term or configuration at the start of the log (index ${start}) is unknown`,
     );
     const body = encodePiece({ mark, hash: NO_HASH, size: 0, offset: 0, bytes: NO_BYTES });
     const question = { group: this.#group, topic: TOPIC.snapshot, body, timeoutMs: MARK_MS };
@@ -188,7 +194,10 @@ export class SnapshotTraffic {
     });
   }
 
-  /** Provides a snapshot with no gap to the log, reusing the newest one if possible. */
+  /**
+   * Provides a snapshot at index `minimum` or later, for which all following entries are still in
+   * the log. Reuses the newest stored snapshot if it qualifies.
+   */
   #provide(minimum: Index, done: (outcome: Provided) => void): void {
     const least = Math.max(minimum, this.#replica.core.first - 1);
     const newest = this.#store.newest(this.#group);
@@ -244,8 +253,8 @@ export class SnapshotTraffic {
         repairing: () => this.#replica.damaged,
         applied: () => this.#replica.applied,
         tooOld: () => {
-          // The local state is ahead of the log. The leader sees only the log and would keep
-          // offering the same old snapshot.
+          // Ask for a newer snapshot explicitly. This node's database is ahead of its log, but the
+          // leader knows only about the log, and would keep offering the same old snapshot.
           this.#askForCopy();
         },
         install: (mark, path, done) => {

@@ -4,7 +4,10 @@ import type { SnapshotMark } from '../raft/effects.ts';
 
 const VERSION = 1;
 
-/** A snapshot chunk sent to a follower. An empty chunk asks for the offset to start at. */
+/**
+ * A snapshot chunk sent to a follower. The leader sends an empty chunk to ask how many bytes the
+ * follower already has.
+ */
 export interface SnapshotPiece {
   readonly mark: SnapshotMark;
   /** SHA-256 of the whole snapshot, in hexadecimal. */

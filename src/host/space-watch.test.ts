@@ -25,7 +25,7 @@ function setup(freeMib: number) {
   return { clock, disk, told, errors, watch };
 }
 
-test('SpaceWatch reports low space and its recovery once each', () => {
+test('SpaceWatch reports once when space runs low, and once when there is enough again', () => {
   const { clock, disk, told, watch } = setup(100);
   watch.start();
   assert.deepEqual([watch.low, told], [false, []]);
@@ -46,7 +46,7 @@ test('SpaceWatch immediately reports a disk that is full at startup', () => {
   assert.deepEqual([watch.low, told], [true, [true]]);
 });
 
-test('SpaceWatch refuses while either the disk or the journal lacks space', () => {
+test('SpaceWatch reports low space while either the disk or the journal lacks space', () => {
   const { clock, disk, told, watch } = setup(100);
   watch.start();
   watch.onJournal(true);

@@ -4,15 +4,15 @@ import type { Logger } from '../base/logger.ts';
 import type { Disk } from '../storage/disk.ts';
 
 /**
- * Free space is checked at this interval times the number of free GiB (at least one). Infrequent
- * checks save CPU on idle nodes.
+ * The interval between free space checks, per GiB of free space. It is also the minimum interval. A
+ * disk with more free space takes longer to fill, so it is checked less often to save CPU.
  */
 const LOOK_MS = 250;
 const LOOK_MS_MAX = 5000;
 
 /**
- * Writes are rejected below this much free space. The reserve holds the data accepted between two
- * checks, at 64 MiB per second each for the journal and the database.
+ * Writes are rejected when less than this much space is free. It is enough for the writes accepted
+ * between two checks, if the journal and the database each grow by 64 MiB per second.
  */
 const RESERVE_BYTES = 32 * 1024 * 1024;
 
@@ -47,7 +47,7 @@ export class SpaceWatch {
     this.#options = options;
   }
 
-  /** Whether writes are refused. */
+  /** Whether disk space is so low that writes must be refused. */
   get low(): boolean {
     return this.#journalLow || this.#diskLow;
   }

@@ -27,7 +27,7 @@ export interface SurvivorOptions<M extends Machine> {
 
 /** The state of a database as found on a node's disk. */
 export interface KeptDatabase extends KeptGroup {
-  /** Null for the catalog itself, and for a database without a name in the catalog. */
+  /** The database name. Null for the catalog itself, and if the catalog lists no name. */
   readonly name: string | null;
 }
 

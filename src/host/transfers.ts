@@ -27,7 +27,10 @@ export class Transfers {
     });
   }
 
-  /** Hands leadership to `to`, or to the best follower; `done` gets null, or `code: message`. */
+  /**
+   * Transfers leadership to node `to`, or to the most suitable follower if `to` is null. Calls
+   * `done` with null on success, or with an error of the form `code: message`.
+   */
   transfer(to: NodeId | null, timeoutMs: number, done: (error: string | null) => void): void {
     this.#take({ to, timeoutMs }, done);
   }
@@ -38,7 +41,7 @@ export class Transfers {
     const { to } = fields;
     const replica = this.#replica;
     if (replica.isChain) {
-      answer('membership: A chain has no elections: set its order to change its head', NO_BYTES);
+      answer('membership: A chain has no elections. Set its "order" to choose the head', NO_BYTES);
       return;
     }
     atLeader(replica, request, this.#ports, () => {

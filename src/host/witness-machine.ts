@@ -3,7 +3,10 @@ import type { Clock } from '../base/clock.ts';
 import type { Entry, Index } from '../raft/entry.ts';
 import type { Machine, SnapshotOutcome } from '../replica/machine.ts';
 
-/** Delay before refusing a snapshot request, which is logged and then retried immediately. */
+/**
+ * Delay before a witness refuses to create a snapshot. The caller logs each refusal and retries at
+ * once, so without a delay it would flood the log output.
+ */
 const REFUSAL_MS = 10_000;
 
 /**

@@ -5,7 +5,10 @@ import type { NodeId } from '../base/ids.ts';
 import { SECOND, SLEEP_AFTER_MS, TestCluster, type TestNode } from './cluster.suite.ts';
 import { CLUSTER_GROUP } from './node-ports.ts';
 
-/** `a` and `b` have data, `c` is a witness; `a` leads the second group, which may sleep. */
+/**
+ * Starts a cluster in which `a` and `b` store data and `c` is a witness. Node `a` leads the group
+ * `SECOND`, which is closed when idle.
+ */
 function withWitness(trailingBytes = 1e6): TestCluster {
   const cluster = new TestCluster('witness', trailingBytes);
   const { members } = cluster.leaderOf(CLUSTER_GROUP).replica(CLUSTER_GROUP).raft.config;
@@ -31,7 +34,7 @@ function compact(cluster: TestCluster, id: NodeId): void {
   cluster.clock.settle();
 }
 
-test('a witness votes in the groups of databases, and keeps their logs without their data', () => {
+test('a witness votes for every database, and stores its log but not its data', () => {
   const cluster = withWitness();
   const leader = leads(cluster, 'a');
   assert.equal(leader.count(SECOND, 'x'), '1');
@@ -62,7 +65,7 @@ test('two data nodes and a witness survive the loss of one data node, but not of
   assert.deepEqual(new Set(outcomes), new Set(['refused', 'timeout']));
 });
 
-test('a data node that is behind gets the end of the log from the witness, and leads', () => {
+test('a lagging data node gets the missing entries from the witness, then becomes leader', () => {
   const cluster = withWitness();
   assert.equal(leads(cluster, 'a').count(SECOND, 'x'), '1');
   cluster.network.partition(['a', 'c']);
@@ -133,7 +136,7 @@ test('a witness gets a copy of the catalog like every node', () => {
   cluster.until(() => machines.get(CLUSTER_GROUP)?.counts['x'] === 1);
 });
 
-test('a witness starts again with its log, and wakes a group that sleeps', () => {
+test('a restarted witness keeps its log, and can wake a sleeping group', () => {
   const cluster = withWitness();
   assert.equal(leads(cluster, 'a').count(SECOND, 'x'), '1');
   cluster.until(() => cluster.all().every(({ replicas }) => !replicas.has(SECOND)));

@@ -117,7 +117,7 @@ describe('a database on a chain', () => {
     await assert.rejects(set({ zones: ['mars:2'] }), /no zone "mars"/);
     await assert.rejects(set({ restartEpoch: 99 }), /current epoch is \d+, not 99/);
     await assert.rejects(servedBy(database, { minIndex: 999, timeoutMs: 50 }), /not yet 999/);
-    await assert.rejects(database.transferLeadership('n2', MS), /set its order/);
+    await assert.rejects(database.transferLeadership('n2', MS), /Set its "order"/);
   });
 
   test('a chain below its minimum length rejects writes until the node returns', async () => {

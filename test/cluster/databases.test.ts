@@ -200,8 +200,8 @@ test('databases: an invalid file is rejected and leaves nothing behind', async (
     [Buffer.from('no database'), /it is not a SQLite database, or it is encrypted/],
     [Buffer.alloc(8192, 7), /it is not a SQLite database, or it is encrypted/],
     [whole.subarray(0, 8192), /it is truncated: it has 8192 bytes instead of 12288/],
-    [damaged, /it is damaged: /],
-    [senseless, /it is damaged: malformed database schema/],
+    [damaged, /it is damaged \(/],
+    [senseless, /it is damaged \(malformed database schema/],
     [small, /its page size is 1024 bytes, but must be 4096: .*VACUUM/],
   ] as const) {
     const loading = databases.load('main', Readable.from([file]));

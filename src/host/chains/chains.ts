@@ -17,25 +17,33 @@ import { Lease } from './lease.ts';
 import type { ChainCatalog } from './record.ts';
 import { decodeReports, encodeReports } from './reports.ts';
 
-/** Lease length as a fraction of the election timeout. Writes wait this long for a dead member. */
+/**
+ * The duration of a read lease, as a fraction of the election timeout. When a chain member dies,
+ * writes must wait until its lease has expired.
+ */
 const LEASE_SHARE = 0.5;
 
-/** A disk without progress for this many status report intervals is too slow for a chain. */
+/**
+ * If the disk completes no pending write for this many status report intervals, the node reports
+ * itself as unhealthy, so that the coordinator can take it out of the chain.
+ */
 const STALLED_ROUNDS = 2 * ROUNDS_PER_TIMEOUT;
 
-/** How often a node that stops checks whether it has left its chains. */
+/** Interval at which a node that is shutting down checks whether it has left its chains. */
 const LEAVE_POLL_MS = 5;
 
 interface Running {
   readonly core: Chain;
-  /** The durable index in the last round; `stalled` counts the rounds without disk progress. */
+  /** The index of the last log entry that was on disk at the previous periodic status report. */
   durable: Index;
+  /** The number of consecutive report intervals in which the disk completed no pending write. */
   stalled: number;
 }
 
 /**
- * Manages the chains of a node: passes layouts and the lease from the catalog to their cores, and
- * sends status reports to the coordinator, which runs on the catalog's leader.
+ * Manages the chain-replicated groups of a node. It passes each chain's layout (its ordered
+ * members) and the node's read lease to the chain's protocol core. It also sends status reports to
+ * the chain coordinator, which runs on the catalog's leader.
  */
 export class Chains {
   readonly #options: NodeHostOptions;
@@ -66,18 +74,21 @@ export class Chains {
     this.#reportSoon();
   }
 
-  /** Whether a group is a chain. */
+  /** Whether a group uses chain replication instead of Raft. */
   has(group: GroupId): boolean {
     return this.#catalog.records.has(group);
   }
 
-  /** Whether a chain has `id` as a member. */
+  /** Whether node `id` is a member of any chain. */
   hasMember(id: NodeId): boolean {
     const records = [...this.#catalog.records.values()];
     return records.some(({ layout }) => idsOf(layout?.order ?? []).includes(id));
   }
 
-  /** How many members a chain lacks, if only `reachable` nodes count; null for other groups. */
+  /**
+   * Returns how many more members a chain needs to reach its target length. Only `reachable`
+   * members count. Returns null if the group is not a chain, or has no layout yet.
+   */
   missing(group: GroupId, cluster: readonly Member[], reachable: readonly NodeId[]): number | null {
     const record = this.#catalog.records.get(group);
     if (record === undefined || record.layout === null) return null;
@@ -87,7 +98,7 @@ export class Chains {
     return Math.max(0, Math.max(wanted, layout.minimum) - present.length);
   }
 
-  /** The catalog's leader, or null if unknown. Without a leader, this node cannot get a lease. */
+  /** The node that coordinates the chains, which is the catalog's leader. Null if it is unknown. */
   get coordinator(): NodeId | null {
     return this.#cluster?.replica.leadership.leader ?? null;
   }
@@ -182,7 +193,10 @@ export class Chains {
     return LEASE_SHARE * this.#options.electionTimeoutMs;
   }
 
-  /** Updates each core: first the layout, then the lease that confirms this layout. */
+  /**
+   * Passes the current layout and read lease to each chain. The layout must come first, because a
+   * renewed lease is not valid for an older layout.
+   */
   #update(): void {
     if (this.#cluster === null) return;
     const { replica, lease } = this.#cluster;

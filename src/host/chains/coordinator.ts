@@ -7,12 +7,16 @@ import type { ChainCatalog, ChainRecord } from './record.ts';
 import type { Reports } from './reports.ts';
 
 /**
- * Nodes report this often per election timeout. The coordinator measures time in these rounds, so
- * a stall of its own does not make the other nodes look dead.
+ * The number of status report intervals (rounds) per election timeout. The coordinator counts
+ * rounds instead of reading the clock. If its own process stalls, no rounds pass, so it does not
+ * mistake the other nodes for dead.
  */
 export const ROUNDS_PER_TIMEOUT = 5;
 
-/** A node that its predecessor could not reach stays out of the chain for this many rounds. */
+/**
+ * A node that its predecessor cannot reach is kept out of the chain for this many status report
+ * intervals.
+ */
 const SUSPECT_ROUNDS = 3 * ROUNDS_PER_TIMEOUT;
 
 /** The node state that the coordinator reads. */
@@ -26,14 +30,14 @@ export interface CoordinatorPort {
 }
 
 interface Watched {
-  /** The round in which the coordinator first saw the chain. */
+  /** The number of the status report interval in which the coordinator first saw the chain. */
   readonly since: number;
   suspects: readonly { readonly node: ChainNode; readonly until: number }[];
 }
 
 /**
- * Repairs and extends the chains, for as long as this node leads the catalog. Everything that must
- * survive is in the catalog: the next leader needs only one report from each node.
+ * Repairs and extends the chains while this node is the catalog's leader. All durable state is in
+ * the catalog, so the next leader can take over as soon as each node has sent it a status report.
  */
 export class Coordinator {
   readonly #port: CoordinatorPort;
@@ -54,7 +58,10 @@ export class Coordinator {
     this.#heard.delete(peer);
   }
 
-  /** Starts the next round. A node that was silent for an election timeout counts as dead. */
+  /**
+   * Starts the next status report interval. A node that has sent no report for an election timeout
+   * counts as dead.
+   */
   nextRound(): void {
     this.#round++;
     for (const [id, { round }] of this.#heard) {
@@ -89,7 +96,7 @@ export class Coordinator {
       const report = this.#heard.get(id)?.reports.get(group);
       if (report !== undefined) reports.set(incarnation, report);
     }
-    // The chain or the coordinator is new: the first reports are still on their way.
+    // If the chain or the coordinator has just started, give all nodes time to send a report.
     const isEarly = this.#round - watched.since <= ROUNDS_PER_TIMEOUT;
     if (isEarly && reports.size < connected.length) return null;
     const until = this.#round + SUSPECT_ROUNDS;
@@ -110,7 +117,7 @@ export class Coordinator {
   }
 }
 
-/** The members that reach the coordinator, but do not answer their predecessor. */
+/** Returns the chain members that report to the coordinator but do not answer their predecessor. */
 function unreachableIn(
   { order, epoch }: Layout,
   reports: ReadonlyMap<Incarnation, ChainReport>,
@@ -118,7 +125,7 @@ function unreachableIn(
   return order.filter(({ incarnation }, at) => {
     const before = reports.get(order[at - 1]?.incarnation ?? '');
     const own = reports.get(incarnation);
-    // A restarted member does not respond to its predecessor until the next epoch.
+    // Skip a member that has restarted. It ignores its predecessor on purpose until the next epoch.
     if (own === undefined || (own.epoch === epoch && own.needsEpoch)) return false;
     return before?.epoch === epoch && before.isBlocked;
   });

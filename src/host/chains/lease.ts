@@ -6,9 +6,10 @@ import type { Replica } from '../../replica/replica.ts';
 const RENEWAL_MS = 1000;
 
 /**
- * The lease of a node, for all of its chains. A renewal is a linearizable read of the catalog: it
- * proves that the node knows every layout that was stored before the read began. So the catalog
- * keeps no list of leases, and a leader that was replaced cannot grant one.
+ * The read lease that a node holds for all of its chains. The node renews it with a linearizable
+ * read of the catalog, which proves that it knows every chain layout stored before the read began.
+ * Because a renewal is only a read, the catalog keeps no list of leases. A deposed leader cannot
+ * grant a lease, since it cannot confirm such a read.
  */
 export class Lease {
   /** When the newest successful renewal began. */
@@ -16,7 +17,10 @@ export class Lease {
   readonly #clock: Clock;
   readonly #catalog: Pick<Replica, 'read'>;
   readonly #onRenewed: () => void;
-  /** The renewal under way; its index is null until the catalog's leader has confirmed it. */
+  /**
+   * The lease renewal in progress, or null. It completes when this node has applied the catalog up
+   * to `index`, which is null until the catalog's leader has answered.
+   */
   #renewal: { readonly sinceMs: number; index: Index | null } | null = null;
   #followed: Index = 0;
   #neededMs: number = Number.NEGATIVE_INFINITY;

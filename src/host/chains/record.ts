@@ -6,7 +6,7 @@ import type { Member } from '../../raft/config.ts';
 /** The catalog's record of a chain. */
 export interface ChainRecord {
   readonly policy: ChainPolicy;
-  /** Null until the coordinator has chosen the first members. */
+  /** The chain's members and their order. Null until the coordinator has first chosen them. */
   readonly layout: Layout | null;
   /** The node that is creating the database from a copy, or null. */
   readonly maker: Incarnation | null;
@@ -15,13 +15,13 @@ export interface ChainRecord {
 /** The catalog's chain records, and a function that stores new layouts. */
 export interface ChainCatalog {
   readonly records: ReadonlyMap<GroupId, ChainRecord>;
-  /** The records have every change up to this entry of the catalog's log. */
+  /** The catalog's log index. `records` includes every change up to this index. */
   readonly index: number;
   /** Whether a node is kept out of all chains, whatever their policy. */
   readonly excludes?: (node: Member) => boolean;
   /**
-   * Stores each layout whose revision follows the stored one. Calls `done` when this node has the
-   * result, or when it has failed.
+   * Stores new chain layouts. A layout is skipped unless its revision directly follows the stored
+   * revision. Calls `done` when the local catalog shows the result, or when the write has failed.
    */
   readonly save: (layouts: ReadonlyMap<GroupId, Layout>, done: () => void) => void;
 }

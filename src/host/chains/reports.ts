@@ -21,7 +21,10 @@ const FLAGS = [
   'isBlocked',
 ] as const;
 
-/** The highest epoch accepted in a report. Later epochs must still fit in four journal bytes. */
+/**
+ * The highest chain epoch accepted in a report. The journal stores an epoch in four bytes, and this
+ * limit leaves room for the epoch to keep growing.
+ */
 const EPOCH_MAX = 2 ** 31;
 
 /** Encodes the reports as a message body for the coordinator (docs/wire.md). */
