@@ -9,14 +9,15 @@ import { Await } from './ui/parts.tsx';
 import './styles/index.css';
 
 interface VisitProps {
-  /** Null: nobody has signed in. */
+  /** The signed-in user's name (empty if a token was used), or null if nobody has signed in. */
   readonly user: string | null;
   readonly onSignedIn: (user: string) => void;
 }
 
 function App(): JSX.Element {
   const [users, setUsers] = useState<readonly string[]>([]);
-  // The key discards what the previous user has seen.
+  // `key` changes with every sign-in. Preact then recreates the component, which discards the data
+  // that was loaded for the previous user.
   return (
     <Visit
       key={users.length}

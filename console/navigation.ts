@@ -19,7 +19,7 @@ export interface Page {
   readonly View: FunctionComponent<PageProps>;
 }
 
-/** In the order of the menu and of their shortcuts. */
+/** All pages, in menu order. The key 1 opens the first page, 2 the second, and so on. */
 export const PAGES: readonly [Page, Page, ...Page[]] = [
   { path: 'overview', title: 'Overview', needs: 'status', View: Overview },
   { path: 'sql', title: 'SQL', needs: 'query', View: Sql },
@@ -30,7 +30,10 @@ export const PAGES: readonly [Page, Page, ...Page[]] = [
   { path: 'users', title: 'Users', needs: 'users', View: Users },
 ];
 
-/** The parts of `#/PAGE/DATABASE`. Digits switch pages, and Escape leaves a field. */
+/**
+ * Returns the page and the database from the URL fragment `#/PAGE/DATABASE`. Also installs the
+ * keyboard shortcuts: a digit switches pages, and Escape moves the focus out of an input field.
+ */
 export function useRoute(): readonly string[] {
   const [hash, setHash] = useState(location.hash);
   useLayoutEffect(() => {
@@ -39,7 +42,7 @@ export function useRoute(): readonly string[] {
     addEventListener('keydown', onKey, { signal: stop.signal });
     return () => stop.abort();
   }, []);
-  // Unlike decodeURIComponent, this does not throw on a malformed escape.
+  // Decode with URLSearchParams, because decodeURIComponent throws on a malformed escape.
   return (new URLSearchParams(`route=${hash}`).get('route') ?? '').split('/').slice(1);
 }
 

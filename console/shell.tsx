@@ -6,10 +6,10 @@ import { PAGES, useRoute } from './navigation.ts';
 import type { Cluster, State } from './state.ts';
 import { Empty, Notice } from './ui/parts.tsx';
 
-/** The frame around all pages. */
+/** The properties of `Shell`, the layout that surrounds every page. */
 export interface ShellProps {
   readonly state: State;
-  /** Why the last poll failed. */
+  /** The error of the latest attempt to poll the node, or null if it succeeded. */
   readonly error: Error | null;
   readonly refresh: () => void;
   readonly account: ComponentChildren;
@@ -17,10 +17,10 @@ export interface ShellProps {
 
 const THEMES = ['auto', 'light', 'dark'];
 
-// The sign-in page has the stored theme, too.
+// Apply the saved theme at startup, so that it also applies to the sign-in page.
 document.documentElement.dataset['theme'] = storage()?.getItem('theme') ?? 'auto';
 
-/** The menu, warnings about the cluster, and the current page if the user may see it. */
+/** Renders the menu, any cluster warnings, and the current page if the user may see it. */
 export function Shell({ state, error, refresh, account }: ShellProps): JSX.Element {
   const { session, cluster } = state;
   const names = session.databases.map(({ name }) => name).sort();
@@ -106,7 +106,7 @@ function Health({
   if (!members.some(({ leader, reachable }) => leader && reachable))
     return (
       <Notice tone="bad" title="This node has no leader">
-        {missing} Writes wait until a majority of the voters has elected one.
+        {missing} Writes wait until a majority of the voters has elected a leader.
       </Notice>
     );
   if (status.quorlite.disk_low)
@@ -158,7 +158,7 @@ function Theme(): JSX.Element {
   );
 }
 
-/** Null if the browser blocks site data. */
+/** Returns `localStorage`, or null if the browser blocks access to it. */
 function storage(): Storage | null {
   try {
     return localStorage;

@@ -13,18 +13,18 @@ export interface Cluster {
   readonly points: readonly Point[];
 }
 
-/** What the console polls. */
+/** The data that the console fetches from the node periodically. */
 export interface State {
   readonly session: Session;
-  /** Null without the permission `status`. */
+  /** The state of the cluster, or null if the user lacks the `status` permission. */
   readonly cluster: Cluster | null;
 }
 
-/** What every page gets. */
+/** The properties that every page component receives. */
 export interface PageProps extends State {
   /** The selected database. */
   readonly db: string;
-  /** Polls at once, after a change. */
+  /** Fetches the state from the node immediately. A page calls it after making a change. */
   readonly refresh: () => void;
 }
 

@@ -1,7 +1,7 @@
 import { ApiError, open } from './http.ts';
 import { textOf } from './sql.ts';
 
-/** Values as SQL literals, by column. */
+/** A table row. It maps each column name to its value, formatted as a SQL literal. */
 export type Row = Readonly<Record<string, string>>;
 
 /** One changed row, or one change of the schema. */
@@ -14,10 +14,10 @@ export interface Change {
   readonly after?: Row;
 }
 
-/** The console keeps no more changes. */
+/** Maximum number of changes that the console keeps. Older ones are discarded. */
 export const CHANGES_MAX = 200;
 
-/** It keeps no more characters of a value. */
+/** Column values are truncated to this many characters. */
 const VALUE_LENGTH_MAX = 200;
 
 type Raw = string | null | { readonly number: string } | { readonly base64: string };
@@ -28,7 +28,9 @@ interface RawEvent {
 }
 
 /**
- * Yields complete transactions, and the id to resume after. `EventSource` cannot send credentials.
+ * Follows a database's change stream. Yields the changes of each complete transaction, with an id
+ * from which the stream can be resumed. The events are parsed by hand, because the browser's
+ * `EventSource` cannot send an `Authorization` header.
  *
  * @throws {ApiError} when the stream ends
  */
@@ -61,7 +63,7 @@ export async function* followChanges(
 }
 
 function parse(data: string): readonly Change[] {
-  // JSON.parse would round integers above 2^53.
+  // Wrap each number as `{"number":"…"}`, because JSON.parse would round integers above 2^53.
   const exact = data.replaceAll(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, (token) =>
     token.startsWith('"') ? token : `{"number":"${token}"}`,
   );

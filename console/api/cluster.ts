@@ -2,7 +2,10 @@ import type { Permission } from '../../src/access/permission.ts';
 import type { ChainView, Protocol } from '../../src/base/chain-policy.ts';
 import { fetchJson } from './http.ts';
 
-/** A database that the user can see. The optional fields need the permission `status`. */
+/**
+ * A database that the user can see. The optional fields are present only if the user has the
+ * `status` permission.
+ */
 export interface Database {
   readonly name: string;
   readonly permissions: readonly Permission[];
@@ -19,7 +22,7 @@ export interface Session {
   readonly databases: readonly Database[];
 }
 
-/** An element of `/console/nodes`. */
+/** One node of the cluster, as listed by `/console/nodes`. */
 export interface Member {
   readonly id: string;
   readonly api_addr?: string;
@@ -27,7 +30,7 @@ export interface Member {
   readonly voter: boolean;
   readonly leader: boolean;
   readonly reachable: boolean;
-  /** The round trip in seconds. */
+  /** The round-trip time to the node, in seconds. */
   readonly time?: number;
   readonly applied_index?: number;
 }
@@ -52,7 +55,7 @@ export interface Status {
   };
 }
 
-/** All nodes, as this node reaches them. */
+/** Fetches all nodes of the cluster, and whether the node serving this page can reach each one. */
 export async function fetchMembers(signal: AbortSignal): Promise<readonly Member[]> {
   const query = { timeout: '1s' };
   const { nodes } = await fetchJson<{ nodes: Member[] }>('/console/nodes', { query, signal });

@@ -1,6 +1,9 @@
 /** Requests to the node that served the page. */
 
-/** A failed request. `code` is that of docs/http.md, or `unreachable`. */
+/**
+ * A failed request. `code` is a server error code from docs/http.md, or one that the console
+ * assigns itself, such as `unreachable`.
+ */
 export class ApiError extends Error {
   readonly code: string;
 
@@ -10,24 +13,27 @@ export class ApiError extends Error {
   }
 }
 
-/** One request. */
+/** The options of one HTTP request. */
 export interface Call {
   readonly method?: 'POST' | 'PUT' | 'DELETE';
   readonly query?: Readonly<Record<string, string>>;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: unknown;
   readonly signal?: AbortSignal;
-  /** It changes nothing, although it has a `method`. */
+  /** True if the request changes no data, even though it uses a method such as POST. */
   readonly onlyReads?: boolean;
 }
 
-/** Parsing a larger response would freeze the page. */
+/** Maximum size of a text or JSON response. Parsing a larger one would freeze the page. */
 const RESPONSE_BYTES_MAX = 32_000_000;
 
-/** Credentials exist only here, never in the browser's storage. */
+/** The `Authorization` header to send. It is kept only in memory, never in browser storage. */
 let authorization: Readonly<Record<string, string>> = {};
 
-/** Sets the credentials of all later requests. Without a name, `secret` is a token, or empty. */
+/**
+ * Sets the credentials for all later requests. If `name` is given, `secret` is that user's
+ * password. Otherwise `secret` is a token. Two empty strings clear the credentials.
+ */
 export function setCredentials(name: string, secret: string): void {
   const bytes = new TextEncoder().encode(`${name}:${secret}`);
   if (name !== '')
@@ -35,7 +41,7 @@ export function setCredentials(name: string, secret: string): void {
   else authorization = secret === '' ? {} : { Authorization: `Bearer ${encodeURI(secret.trim())}` };
 }
 
-/** Sends a request and returns its body as a stream. @throws {ApiError} */
+/** Sends a request and returns the response body as a stream. @throws {ApiError} */
 export async function open(
   path: string,
   call: Call,
@@ -59,7 +65,7 @@ export async function open(
   }
 }
 
-/** The body of a response as text. @throws {ApiError} */
+/** Sends a request and returns the response body as text. @throws {ApiError} */
 export async function fetchText(path: string, call: Call): Promise<string> {
   let isTooLarge = false;
   const body = counted(await open(path, call), (bytes) => {
@@ -70,17 +76,25 @@ export async function fetchText(path: string, call: Call): Promise<string> {
     if (!isTooLarge) throw lost(call);
     throw new ApiError(
       'too-large',
-      'The request ran, but its result is above 32 MB. Select fewer rows or columns.',
+      'The request ran, but its result is larger than 32 MB. Select fewer rows or columns.',
     );
   });
 }
 
-/** The body of a response as JSON; null if it is empty. @throws {ApiError} */
+/**
+ * Sends a request and parses the JSON response. An empty response yields null.
+ *
+ * @throws {ApiError}
+ */
 export async function fetchJson<T>(path: string, call: Call = {}): Promise<T> {
   return JSON.parse((await fetchText(path, call)) || 'null') as T;
 }
 
-/** A complete download; a broken one fails. @throws {ApiError} */
+/**
+ * Downloads a whole response, and reports the bytes received so far to `onBytes`.
+ *
+ * @throws {ApiError} if the request fails or the download is interrupted
+ */
 export async function download(
   path: string,
   call: Call,
@@ -93,7 +107,11 @@ export async function download(
     });
 }
 
-/** Posts a file; `fetch` cannot report the progress of that. @throws {ApiError} */
+/**
+ * Uploads a file. It uses `XMLHttpRequest`, because `fetch` cannot report upload progress.
+ *
+ * @throws {ApiError}
+ */
 export function upload(
   path: string,
   call: Call & { readonly body: File },
@@ -116,7 +134,7 @@ export function upload(
   });
 }
 
-/** Relative, so that a proxy can serve the node under a prefix. */
+/** Builds a request URL. It is relative, so it also works when a proxy adds a path prefix. */
 function urlOf(path: string, { query }: Call): string {
   return `..${path}?${new URLSearchParams({ ...query, no_challenge: '' }).toString()}`;
 }
@@ -138,7 +156,7 @@ function refusal(
   answer: { status: number; code: string | null; text: string },
 ): ApiError {
   const { status, code, text } = answer;
-  // A proxy answered in place of the node.
+  // A status such as 502 without quorlite's error header comes from a proxy, not from the node.
   if (code === null && status > 500) return lost(call);
   const { message } = text.startsWith('{"message"')
     ? (JSON.parse(text) as Error)

@@ -1,12 +1,15 @@
 /** Turns the counters of `/metrics` into rates and percentiles. */
 
-/** The values at one moment, by name with labels. */
+/** One reading of `/metrics`. Each key of `values` is a metric name followed by its labels. */
 export interface Scrape {
   readonly seconds: number;
   readonly values: ReadonlyMap<string, number>;
 }
 
-/** The interval between two scrapes. Latencies are null if it had no requests. */
+/**
+ * One point of a plot: the rates and latencies between two readings of `/metrics`. The latencies
+ * are null if there were no requests in that interval.
+ */
 export interface Point {
   readonly seconds: number;
   readonly requests: number;
@@ -15,7 +18,10 @@ export interface Point {
   readonly p99Ms: number | null;
 }
 
-/** Only SQL counts, so the console's own polling does not. */
+/**
+ * Matches the latency histogram buckets of the SQL routes. Other routes are left out, so that the
+ * console's own polling does not show up in the plots.
+ */
 const SQL_BUCKET = new RegExp(
   '^quorlite_http_request_duration_seconds_bucket\\{' +
     'route="/(?:db/(?:query|execute|request)|v\\d/\\w+)".*le="([^"]+)"',
@@ -27,13 +33,16 @@ export function parseMetrics(text: string, seconds: number): Scrape {
   return { seconds, values: new Map(lines.map(([, name = '', value]) => [name, Number(value)])) };
 }
 
-/** Rates per second, and percentiles as the upper bounds of their buckets. */
+/**
+ * Computes the rates per second and the latency percentiles between two readings. Each percentile
+ * is rounded up to the upper bound of its histogram bucket.
+ */
 export function pointBetween(before: Scrape, after: Scrape): Point {
   const buckets = new Map<number, number>();
   let executions = 0;
   for (const [name, value] of after.values) {
     const old = before.values.get(name);
-    // Counters start at zero again after a restart.
+    // Avoid a negative difference when the node has restarted and its counters were reset.
     const added = Math.max(0, value - (old ?? 0));
     if (name.startsWith('quorlite_execution_duration_seconds_count')) executions += added;
     const bound = SQL_BUCKET.exec(name)?.[1];

@@ -6,7 +6,7 @@ export type SchemaObject = Readonly<Record<'type' | 'name' | 'table' | 'sql', st
 
 const OWN = "s.sql IS NOT NULL AND s.name NOT GLOB 'sqlite_*'";
 
-/** The objects of a database, by name. @throws {ApiError} */
+/** Fetches the tables, views, indexes and triggers, sorted by name. @throws {ApiError} */
 export async function fetchSchema(
   db: string,
   signal: AbortSignal,
@@ -14,7 +14,7 @@ export async function fetchSchema(
   const sql = `SELECT type, name, tbl_name, sql FROM sqlite_schema s WHERE ${OWN} ORDER BY name`;
   const { rows } = await select(db, sql, signal).catch((cause: unknown) => {
     if (!(cause instanceof ApiError) || cause.code !== 'sql') throw cause;
-    const hint = 'Reading the schema needs the permission query for the whole database.';
+    const hint = 'Reading the schema needs the "query" permission for the whole database.';
     throw new ApiError('sql', `${cause.message}. ${hint}`);
   });
   return rows.map((row) => {
@@ -23,7 +23,10 @@ export async function fetchSchema(
   });
 }
 
-/** Column names by table, for completion. Views have none: a broken one would fail the query. */
+/**
+ * Fetches the column names of each table, for autocompletion in the editor. Views are listed
+ * without columns, because inspecting an invalid view would make the whole query fail.
+ */
 export async function fetchNames(
   db: string,
   signal: AbortSignal,

@@ -1,9 +1,12 @@
-/** SQL goes over Hrana, whose values carry their type and all digits of an integer. */
+/**
+ * Runs SQL over Hrana, libSQL's protocol. The console uses it because it reports the type of each
+ * value and preserves all digits of large integers.
+ */
 
 import { ApiError, fetchJson } from './http.ts';
 import { isRead } from './statements.ts';
 
-/** A value of SQLite. */
+/** A SQLite value, as the Hrana protocol encodes it. */
 export type Value =
   | { readonly type: 'null' }
   | { readonly type: 'integer' | 'text'; readonly value: string }
@@ -21,7 +24,7 @@ export interface Result {
 export interface Outcome {
   readonly results: readonly Result[];
   readonly error: string | null;
-  /** The script left a transaction open. */
+  /** True if the script ended inside a transaction, which was therefore rolled back. */
   readonly isRolledBack: boolean;
 }
 
@@ -49,7 +52,8 @@ export async function runScript(
     { type: 'close' },
   ];
   const onlyReads = statements.every(isRead);
-  // A browser resends a request by itself when a reused connection breaks.
+  // A browser may silently resend a request when a reused connection breaks. An idempotency key
+  // ensures that a write still runs only once.
   const key = crypto.getRandomValues(new Uint32Array(4)).join('-');
   const { results } = await fetchJson<{ results: Reply[] }>('/v3/pipeline', {
     method: 'POST',
@@ -69,14 +73,14 @@ export async function runScript(
   };
 }
 
-/** The result of one read. @throws {ApiError} also for an error of the statement */
+/** Runs one query and returns its result. @throws {ApiError} if the request or the query fails */
 export async function select(db: string, sql: string, signal: AbortSignal): Promise<Result> {
   const { results, error } = await runScript(db, [sql], signal);
   if (results[0] === undefined) throw new ApiError('sql', error ?? 'No result');
   return results[0];
 }
 
-/** A value as exact text; a blob as an SQL literal. */
+/** Formats a value for display without losing precision. A blob is shown as `x'00ff'`. */
 export function textOf(value: Value): string {
   if (value.type === 'null') return 'NULL';
   if (value.type === 'float') return String(value.value).replace(/^-?\d+$/, '$&.0');

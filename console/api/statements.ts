@@ -1,11 +1,14 @@
-/** What the console needs to know about a statement before it sends it. */
+/** Helpers that classify and adjust SQL statements before the console sends them. */
 
 import { tokensIn } from '../../src/sql/names.ts';
 
-/** The grid shows no more rows. */
+/** Maximum number of rows that the console shows for one result. */
 export const ROWS_MAX = 1000;
 
-/** Adds a `LIMIT` to a `SELECT` that has none. One extra row shows that there are more. */
+/**
+ * Adds a `LIMIT` to a `SELECT` that has none. It asks for one row more than the console shows, so
+ * that the console can tell whether the result was cut off.
+ */
 export function bounded(sql: string): string {
   const words = outerWords(sql);
   const isExempt = ['LIMIT', 'VALUES', 'EXPLAIN'].some((word) => words.includes(word));
@@ -13,14 +16,14 @@ export function bounded(sql: string): string {
   return `${sql.replace(/;$/, '')}\nLIMIT ${ROWS_MAX + 1}`;
 }
 
-/** Whether it certainly changes nothing. */
+/** Whether the statement is certain to be read-only. */
 export function isRead(sql: string): boolean {
   const words = outerWords(sql);
   if (words[0] === 'WITH') return !['INTO', 'UPDATE', 'DELETE'].some((one) => words.includes(one));
   return ['SELECT', 'VALUES', 'EXPLAIN'].includes(words[0] ?? '');
 }
 
-/** Whether it drops something, or changes all rows of a table. */
+/** Whether the statement drops something, or is a `DELETE` or `UPDATE` without `WHERE`. */
 export function isDestructive(sql: string): boolean {
   const words = outerWords(sql);
   const verb = words.find((word) =>
@@ -29,12 +32,12 @@ export function isDestructive(sql: string): boolean {
   return verb === 'DROP' || ((verb === 'DELETE' || verb === 'UPDATE') && !words.includes('WHERE'));
 }
 
-/** A name as an SQL identifier. */
+/** Quotes a name for use as a SQL identifier. */
 export function quoted(name: string): string {
   return `"${name.replaceAll('"', '""')}"`;
 }
 
-/** The tokens outside of parentheses, in capitals. */
+/** Returns the SQL tokens that are not inside parentheses, in upper case. */
 function outerWords(sql: string): readonly string[] {
   let depth = 0;
   return tokensIn(sql).flatMap(({ text }) => {

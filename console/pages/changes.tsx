@@ -11,10 +11,13 @@ import { POLL_MS } from '../ui/use-load.ts';
 
 const TONES = { insert: 'good', update: 'warn', delete: 'bad', schema: 'accent' };
 
-/** A busy database redraws the list no more often. */
+/** The list of changes is redrawn at most once in this interval, however fast changes arrive. */
 const DRAW_MS = 100;
 
-/** The live tail, or how to switch it on. */
+/**
+ * The Changes page. It shows a live list of changed rows. If the database does not record changes,
+ * it offers to turn recording on.
+ */
 export function Changes({ db, session, refresh }: PageProps): JSX.Element {
   const [error, setError] = useState<Error | null>(null);
   if (session.databases.find(({ name }) => name === db)?.changes !== false) return <Tail db={db} />;
@@ -27,7 +30,7 @@ export function Changes({ db, session, refresh }: PageProps): JSX.Element {
       <Failure error={error} />
       <div class="card">
         <Empty title={`${db} does not record changes`}>
-          <p>Recording adds the changed rows to every write, and keeps them on disk.</p>
+          <p>When recording is on, every write also saves a copy of its changed rows on disk.</p>
           {session.permissions.includes('databases') ? (
             <button class="primary" onClick={enable}>
               Record changes
@@ -107,7 +110,10 @@ function Values({ change: { sql, before, after } }: { readonly change: Change })
   );
 }
 
-/** After a pause or an error it resumes behind the last transaction, so it skips none. */
+/**
+ * Follows the change stream of a database. After a pause or an error, it resumes after the last
+ * transaction that it received, so no transaction is missed.
+ */
 function useTail({ db, tables, isPaused }: { db: string; tables: string; isPaused: boolean }): {
   changes: readonly Change[];
   state: string | Error;

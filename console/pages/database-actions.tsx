@@ -5,14 +5,14 @@ import { ApiError, download, fetchJson, upload } from '../api/http.ts';
 import { Dialog, field, TypeToConfirm } from '../ui/dialog.tsx';
 import { formatBytes } from '../ui/format.ts';
 
-/** A dialog about the database `name`. */
+/** The properties of a dialog that acts on the database `name`. */
 export interface ActionProps {
   readonly name: string;
   readonly onDone: (message: string) => void;
   readonly onClose: () => void;
 }
 
-/** The browser has begun to save a download by then. */
+/** How long a backup's blob URL stays valid. It gives the browser time to start saving the file. */
 const SAVE_MS = 60_000;
 
 /** Creates an empty database. */
@@ -91,7 +91,10 @@ export function Load({ name, onDone, onClose }: ActionProps): JSX.Element {
     );
     const error = (JSON.parse(text) as { results: { error?: string }[] }).results[0]?.error;
     if (error !== undefined)
-      throw new ApiError('sql', `${error}. Earlier statements may have been applied.`);
+      throw new ApiError(
+        'sql',
+        `${error}. Earlier statements of the script may have been applied.`,
+      );
     onDone(`Loaded ${body.name} into ${name}.`);
   };
   return (

@@ -16,10 +16,10 @@ const ACTIONS: readonly (readonly [string, Permission, Action])[] = [
   ['Drop', 'databases', Drop],
 ];
 
-/** A cluster can have thousands of databases; the filter finds the rest. */
+/** Maximum number of databases listed at once. The user can find the others with the filter. */
 const SHOWN_MAX = 100;
 
-/** The databases, and the actions that the user may take on them. */
+/** The Databases page. It lists the databases, with buttons for the actions on each. */
 export function Databases({ session, cluster, refresh }: PageProps): JSX.Element {
   const [opened, setOpened] = useState<{ View: Action; name: string } | null>(null);
   const [filter, setFilter] = useState('');
@@ -27,7 +27,7 @@ export function Databases({ session, cluster, refresh }: PageProps): JSX.Element
   const guard = (needed: Permission, more: readonly Permission[] = []): object =>
     [...session.permissions, ...more].includes(needed)
       ? {}
-      : { disabled: true, title: `Needs the permission ${needed}` };
+      : { disabled: true, title: `Requires the "${needed}" permission` };
   const open = (View: Action, name: string): void => {
     setDone('');
     setOpened({ View, name });
@@ -95,6 +95,8 @@ export function Databases({ session, cluster, refresh }: PageProps): JSX.Element
 
 function sizeOf(bytes: number | undefined): JSX.Element {
   return (
-    <span title="Known only while the database is in use on this node">{formatBytes(bytes)}</span>
+    <span title="The size is known only while the database is in use on this node">
+      {formatBytes(bytes)}
+    </span>
   );
 }

@@ -7,7 +7,10 @@ import { Await, Card, Stat, Table } from '../ui/parts.tsx';
 import type { PlotProps } from '../ui/plot.tsx';
 import { useLoad } from '../ui/use-load.ts';
 
-/** The nodes of the cluster, and the load on this one. */
+/**
+ * The Overview page. It lists the cluster's nodes, and plots the throughput and latency of the node
+ * that serves the page.
+ */
 export function Overview({ cluster, session }: PageProps): JSX.Element | null {
   if (cluster === null) return null;
   const { members, points, scrape } = cluster;
@@ -23,7 +26,7 @@ export function Overview({ cluster, session }: PageProps): JSX.Element | null {
           Writes need {formatCount(majority, 'voter')}
         </Stat>
         <Stat title="Leader" value={leader.node_id || 'None'}>
-          Term {raft.term}, entry {formatNumber(raft.commit_index)}
+          Term {raft.term}, commit index {formatNumber(raft.commit_index)}
         </Stat>
         <Stat title="Databases" value={formatNumber(session.databases.length)}>
           {formatBytes(sqlite3.db_size)} in main
@@ -52,7 +55,7 @@ export function Overview({ cluster, session }: PageProps): JSX.Element | null {
           />
         </Card>
       </div>
-      <Card title="Nodes" aside="Role and lag for the database main">
+      <Card title="Nodes" aside="Role and lag refer to the main database">
         <Table
           head={['Node', 'State', 'Role', 'Lag in entries', 'Round trip', 'Version', 'Address']}
           rows={members.map((member) => rowOf(member, cluster))}
@@ -62,7 +65,7 @@ export function Overview({ cluster, session }: PageProps): JSX.Element | null {
   );
 }
 
-/** Other pages do not load uPlot. */
+/** Imports the plot component on demand, so that other pages do not download the uPlot library. */
 function Plot(props: PlotProps): JSX.Element {
   const module = useLoad(() => import('../ui/plot.tsx'));
   return <Await loaded={module}>{(loaded) => <loaded.Plot {...props} />}</Await>;
@@ -72,7 +75,8 @@ function rowOf(member: Member, { members, status, scrape }: Cluster): ComponentC
   const { id, reachable, leader, voter, time, api_addr: url } = member;
   const isSelf = id === status.store.node_id;
   const newest = Math.max(...members.map((one) => one.applied_index ?? 0));
-  // Only the leader knows the lag of a node that does not answer.
+  // An unreachable node cannot report its applied index. In that case use the replication lag
+  // metric, which exists only if the node serving this page is the leader.
   const lag =
     member.applied_index !== undefined
       ? newest - member.applied_index

@@ -8,7 +8,7 @@ import { formatCount, formatNumber } from '../ui/format.ts';
 import { Card, Empty, Notice, Table } from '../ui/parts.tsx';
 import { useLoad } from '../ui/use-load.ts';
 
-/** The members of each chain, and the shards of a sidecar. */
+/** The page that shows the members of each chain and, on a sidecar node, the shards. */
 export function Replication({ session: { databases }, cluster }: PageProps): JSX.Element | null {
   if (cluster === null) return null;
   const { sidecar } = cluster.status;

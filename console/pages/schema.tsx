@@ -11,7 +11,7 @@ import { useLoad } from '../ui/use-load.ts';
 
 const PREVIEW_ROWS = 20;
 
-/** Tables and views, with their columns, definitions and first rows. */
+/** The Schema page. It shows tables and views with their columns, definitions and first rows. */
 export function Schema({ db }: PageProps): JSX.Element {
   const schema = useLoad((signal) => fetchSchema(db, signal));
   const [filter, setFilter] = useState('');
@@ -86,7 +86,7 @@ function Details({
       <Card title="Definition" aside="With indexes and triggers">
         <pre>{objects.map((one) => `${one.sql};`).join('\n\n')}</pre>
       </Card>
-      <Card title="Rows" aside={`At most ${PREVIEW_ROWS}`}>
+      <Card title="Rows" aside={`Preview of up to ${PREVIEW_ROWS} rows`}>
         <Await loaded={preview}>{(result) => <Grid result={result} />}</Await>
       </Card>
     </div>

@@ -22,18 +22,21 @@ type Run =
       readonly ms: number;
     } & Outcome);
 
-/** The editor's text by database. SQL can contain secrets, so it stays in memory. */
+/**
+ * The text of the SQL editor for each database. It is not saved in browser storage, because SQL can
+ * contain secrets.
+ */
 export const drafts: Map<string, string> = new Map();
 
-/** Only the last results of a long script are shown. */
+/** Maximum number of results shown for a script. If there are more, the earliest are hidden. */
 const RESULTS_MAX = 20;
 const EXPLAIN = /^(?:explain\s+(?:query\s+plan\s+)?)?/i;
 const MODIFIER = navigator.userAgent.includes('Mac') ? '⌘' : 'Ctrl';
 
-/** The editor and its results. */
+/** The SQL page: an editor, with the results of the last script below it. */
 export function Sql({ db }: PageProps): JSX.Element {
   const editor = useLoad(() => import('../ui/editor.tsx'));
-  // If the user may not read the schema, completion has only keywords.
+  // This fails if the user may not read the schema. The editor then completes only keywords.
   const names = useLoad((signal) => fetchNames(db, signal));
   const selection = useRef('');
   const [run, setRun] = useState<Run>({ kind: 'idle' });
@@ -146,7 +149,7 @@ function Results({ run }: { readonly run: Run }): JSX.Element {
       )}
       {isRolledBack && (
         <Notice tone="warn" title="The transaction was rolled back">
-          It did not reach a COMMIT in this run, so its changes were discarded.
+          The script ended before a COMMIT ran, so the transaction’s changes were discarded.
         </Notice>
       )}
       {hidden > 0 && <p class="muted">Only the last {RESULTS_MAX} results are shown.</p>}

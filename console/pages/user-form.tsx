@@ -14,7 +14,7 @@ import { Notice } from '../ui/parts.tsx';
 
 type Perms = readonly Permission[];
 
-/** An element of `/users`. */
+/** One user, as listed by `GET /users`. */
 export interface User {
   readonly username: string;
   readonly hasPassword: boolean;
@@ -23,16 +23,18 @@ export interface User {
   readonly databases: Readonly<Record<string, { perms: Perms; tables: Record<string, Perms> }>>;
 }
 
-/** Permissions in one place. An empty `db` is everywhere, an empty `table` the whole database. */
+/** A user's permissions on the cluster, on one database or on one table. */
 export interface Grant {
+  /** The database name, or empty if the permissions apply to the whole cluster. */
   readonly db: string;
+  /** The table name, or empty if the permissions are not limited to one table. */
   readonly table: string;
   readonly perms: Perms;
 }
 
-/** The path of a user, or of one of its tokens. */
+/** Returns the API path for a user, or for one of the user's tokens. */
 export function pathOf(name: string, token?: string): string {
-  // A browser would turn /users/ann/tokens/.. into another path.
+  // Browsers resolve `.` and `..` in a URL path, so the request would go to the wrong resource.
   if ([name, token].some((part) => part === '.' || part === '..'))
     throw new ApiError('invalid-request', 'The console cannot use the names "." and "..".');
   const path = `/users/${encodeURIComponent(name)}`;
@@ -151,7 +153,10 @@ function Choices({
   );
 }
 
-/** The reverse of `grantsOf`. An empty list revokes the rights in its place. */
+/**
+ * Converts a flat list of grants to the nested format of the `/users` API. A grant without
+ * permissions revokes the user's existing permissions on that database or table.
+ */
 function rightsOf([general, ...rest]: readonly Grant[]): Pick<User, 'perms' | 'databases'> {
   const databases = [...Map.groupBy(rest, ({ db }) => db)].map(([db, grants]) => {
     const { '': perms = [], ...tables } = Object.fromEntries(

@@ -3,19 +3,22 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 
 import { Failure } from './parts.tsx';
 
-/** A modal form. */
+/** The properties of a modal dialog that contains a form. */
 export interface DialogProps {
   readonly title: string;
-  /** The label of the submit button; without it the dialog only informs. */
+  /** The label of the submit button. If omitted, the dialog has only a Close button. */
   readonly action?: string;
   readonly isDangerous?: boolean;
-  /** The dialog closes if this succeeds, and shows the error otherwise. */
+  /** Handles the submitted form. The dialog closes on success, and shows the error on failure. */
   readonly onSubmit?: (form: FormData, signal: AbortSignal) => unknown;
   readonly onClose: () => void;
   readonly children: ComponentChildren;
 }
 
-/** Cancelling a running action keeps the dialog open, so that the user sees the outcome. */
+/**
+ * A modal dialog with a form. If the user cancels while the form is being submitted, the request is
+ * aborted but the dialog stays open to show the outcome.
+ */
 export function Dialog({
   title,
   action,
@@ -46,13 +49,14 @@ export function Dialog({
     }
   };
   const cancel = (event: Event): void => {
-    // A dismissed file picker fires `cancel`, too.
+    // Ignore the `cancel` event that bubbles up from a file input when its picker is dismissed.
     if (event.target !== event.currentTarget) return;
     event.preventDefault();
     if (running === null) close();
     else running.abort();
   };
-  // A second Escape closes a dialog even if `cancel` was prevented.
+  // If Escape is pressed twice, the browser closes the dialog even though we prevented the `cancel`
+  // event. The parent component must still be told.
   const onForcedClose = (): void => {
     if (element.current !== null) onClose();
   };
@@ -77,7 +81,7 @@ export function Dialog({
   );
 }
 
-/** A field that blocks its form until the user has typed `name`. */
+/** A confirmation field. Its form cannot be submitted until the user has typed `name`. */
 export function TypeToConfirm({ name }: { readonly name: string }): JSX.Element {
   const pattern = name.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&');
   return (
@@ -90,7 +94,7 @@ export function TypeToConfirm({ name }: { readonly name: string }): JSX.Element 
   );
 }
 
-/** The text of a form field; empty if there is none. */
+/** Returns the text of a form field, or an empty string if the form has no such field. */
 export function field(form: FormData, name: string): string {
   const value = form.get(name);
   return typeof value === 'string' ? value : '';

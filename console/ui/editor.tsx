@@ -10,10 +10,10 @@ import { tags } from '@lezer/highlight';
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 
-/** An SQL editor. */
+/** The properties of the SQL editor. */
 export interface EditorProps {
   readonly initial: string;
-  /** Column names by table. */
+  /** The column names of each table, for autocompletion. Null if they are not loaded. */
   readonly names: Record<string, string[]> | null;
   readonly onChange: (text: string, selected: string) => void;
 }
@@ -27,7 +27,8 @@ const BASICS = [
   placeholder('SELECT …'),
   EditorView.lineWrapping,
   EditorView.contentAttributes.of({ 'aria-label': 'SQL' }),
-  // The page handles Mod-Enter.
+  // The SQL page runs the script on Ctrl/Cmd+Enter. Override that key here, so that the editor does
+  // not also insert a line.
   keymap.of([
     {
       key: 'Mod-Enter',
@@ -66,7 +67,10 @@ const BASICS = [
   }),
 ];
 
-/** It lives in a shadow root: only there does CodeMirror need no inline style sheet. */
+/**
+ * The SQL editor. It is mounted in a shadow root, because elsewhere CodeMirror adds an inline style
+ * sheet, which the console's content security policy forbids.
+ */
 export function Editor({ initial, names, onChange }: EditorProps): JSX.Element {
   const element = useRef<HTMLDivElement>(null);
   const view = useRef<EditorView | null>(null);
@@ -93,7 +97,10 @@ export function Editor({ initial, names, onChange }: EditorProps): JSX.Element {
   return <div class="editor" ref={element} />;
 }
 
-/** Also offers column names without their table. */
+/**
+ * Configures SQL highlighting and autocompletion. Column names are also added at the top level of
+ * the schema, so that they are suggested without a `table.` prefix.
+ */
 function languageFor(schema: Record<string, string[]>): Extension {
   const columns = new Set(Object.values(schema).flat());
   return sql({

@@ -8,10 +8,13 @@ import { formatNumber } from './format.ts';
 import { Empty } from './parts.tsx';
 
 const PAGE_ROWS = 100;
-/** A longer value opens in a dialog. A multiple of four, so that it can cut base64. */
+/**
+ * Maximum number of characters in a cell. A longer value is truncated, and opens in a dialog when
+ * clicked. This must be a multiple of four, so that a blob's base64 stays valid when truncated.
+ */
 const CELL_LENGTH_MAX = 60;
 
-/** The rows of a result, a page at a time. */
+/** Shows the rows of a query result in a paginated table. */
 export function Grid({ result: { cols, rows } }: { readonly result: Result }): JSX.Element {
   const [start, setStart] = useState(0);
   const [opened, setOpened] = useState<Value | null>(null);

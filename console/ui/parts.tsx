@@ -14,7 +14,7 @@ const TITLES: Readonly<Record<string, string>> = {
   unreachable: 'No connection',
   cancelled: 'Cancelled',
   'already-done': 'The request ran, but its result was lost',
-  'no-leader': 'No leader, so nothing was done',
+  'no-leader': 'The request did not run because there is no leader',
 };
 
 /** A section with a heading. */
@@ -34,7 +34,7 @@ export function Card({
   );
 }
 
-/** One figure with its name and a remark. */
+/** A card that shows one statistic, with a title above it and a caption below. */
 export function Stat({ title, value, children }: Titled & { readonly value: string }): JSX.Element {
   return (
     <div class="card stat">
@@ -45,7 +45,7 @@ export function Stat({ title, value, children }: Titled & { readonly value: stri
   );
 }
 
-/** Says why there is nothing to show, and what to do. */
+/** A placeholder for an empty view. It explains why there is no content and what to do next. */
 export function Empty({ title, children }: Titled): JSX.Element {
   return (
     <div class="empty">
@@ -55,7 +55,7 @@ export function Empty({ title, children }: Titled): JSX.Element {
   );
 }
 
-/** A message that screen readers announce. */
+/** A warning or error banner. Screen readers announce it when it appears. */
 export function Notice({
   title,
   tone,
@@ -69,7 +69,7 @@ export function Notice({
   );
 }
 
-/** The message for a failed request, if there is one. */
+/** Shows the error of a failed request. Renders nothing if `error` is null. */
 export function Failure({ error }: { readonly error: Error | null }): JSX.Element | null {
   if (error === null) return null;
   const code = error instanceof ApiError ? error.code : '';
@@ -82,7 +82,10 @@ export function Failure({ error }: { readonly error: Error | null }): JSX.Elemen
   );
 }
 
-/** Shows a read as loading, failed or done. */
+/**
+ * Renders `children` once the data has loaded. Until then it shows a loading message, or the error
+ * with a retry button.
+ */
 export function Await<T>({
   loaded,
   children,

@@ -5,19 +5,22 @@ import uPlot from 'uplot';
 import type { Point } from '../api/metrics.ts';
 import { formatNumber, formatTime } from './format.ts';
 
-/** What a plot draws. */
+/** The data points of a plot, and which of their fields to draw as lines. */
 export interface PlotProps {
   readonly points: readonly Point[];
   readonly lines: readonly (readonly [key: keyof Point, label: string])[];
 }
 
-/** Readable on light and on dark backgrounds. */
+/** The line colors, chosen to be readable on both light and dark backgrounds. */
 const COLORS = ['#5b82f0', '#d08a2e'] as const;
 const AXIS = { stroke: '#7d8594', grid: { stroke: '#7d859422', width: 1 }, ticks: { show: false } };
 const HEIGHT = 190;
 const SPAN_SECONDS_MIN = 30;
 
-/** Two lines over time. The legend shows the values under the pointer, or else the newest. */
+/**
+ * A time series chart with two lines. The legend shows the values under the mouse pointer, or the
+ * latest values when the pointer is outside the chart.
+ */
 export function Plot({ points, lines }: PlotProps): JSX.Element {
   const element = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | null>(null);

@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 
-/** The state of a read. A failed reload keeps the last value. */
+/** Data that is loaded asynchronously. If a reload fails, `value` keeps the previous data. */
 export interface Loaded<T> {
   readonly value: T | null;
   readonly error: Error | null;
@@ -10,11 +10,14 @@ export interface Loaded<T> {
 /** The pause between two polls. */
 export const POLL_MS = 1000;
 
-/** A node that takes longer for a poll counts as unreachable. */
+/** Time limit for one poll. If it expires, the console reports the node as unreachable. */
 const POLL_TIMEOUT_MS = 5000;
 const LOAD_TIMEOUT_MS = 40_000;
 
-/** Calls `load` when the component appears; with `poll`, repeatedly while the tab is visible. */
+/**
+ * Calls `load` when the component mounts, and returns its result or error. If `mode` is `poll`, it
+ * repeats the call periodically while the browser tab is visible.
+ */
 export function useLoad<T>(load: (signal: AbortSignal) => Promise<T>, mode?: 'poll'): Loaded<T> {
   const [state, setState] = useState<Omit<Loaded<T>, 'reload'>>({ value: null, error: null });
   const [round, setRound] = useState(0);

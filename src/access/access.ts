@@ -9,9 +9,12 @@ export interface Access {
    * table is enough; `rightsOn` lists the tables.
    */
   permits(permission: Permission, database: string): boolean;
-  /** The table rights for a read or a write; undefined if the whole database is allowed. */
+  /**
+   * Returns the tables that a read (`query`) or a write (`execute`) may use. Returns undefined if
+   * it may use the whole database.
+   */
   rightsOn(database: string, use: 'query' | 'execute'): TableRights | undefined;
-  /** Set while the users are not loaded: a denied request may be allowed later. */
+  /** True if the node has not loaded its users yet, so a denied request may be allowed later. */
   readonly isPending?: true;
 }
 
@@ -23,7 +26,10 @@ export const FULL_ACCESS: Access = {
 
 const NOTHING: DatabaseGrant = { perms: [], tables: {} };
 
-/** What clients may do while the node does not know yet whether there are users. */
+/**
+ * The access that every client has until the node has loaded the cluster's users. Before that, the
+ * node cannot tell whether authentication is required.
+ */
 export const PENDING_ACCESS: Access = {
   ...accessOf([{ perms: ['status', 'ready'], databases: {} }]),
   isPending: true,
@@ -54,7 +60,8 @@ export function accessOf(grants: readonly Grants[]): Access {
       const readable = tablesWith('query', database);
       if (use === 'query') return { reads: readable, writes: [] };
       const writes = tablesWith('execute', database);
-      // Write access implies read access, as in UPDATE t SET n = n + 1 RETURNING n.
+      // A user who may write to a table may also read it, because writes can read rows too, as in
+      // `UPDATE t SET n = n + 1 RETURNING n`.
       const reads = isWhole('query', database) ? null : [...new Set([...readable, ...writes])];
       return { reads, writes };
     },

@@ -1,6 +1,6 @@
 import type { Grants } from './user.ts';
 
-/** A user for display, without the password or token hashes. */
+/** The details of a user that are safe to display. Password and token hashes are left out. */
 export interface UserInfo extends Grants {
   readonly username: string;
   /** Whether the user can log in with a password. */
@@ -16,18 +16,24 @@ export interface UserDirectory {
   /**
    * Creates a user from the fields `password`, `perms` and `databases`.
    *
-   * @throws {QuorliteError} `name-taken`; `invalid-request`, also if no user could manage users
+   * @throws {QuorliteError} `name-taken` if the user exists; `invalid-request` if a field is
+   *   invalid, or if afterwards nobody would have permission to manage users
    */
   add(username: string, fields: unknown, timeoutMs: number): Promise<UserInfo>;
   /**
    * Updates a user with a JSON Merge Patch (RFC 7396): omitted fields are kept, and null removes a
    * field.
    *
-   * @throws {QuorliteError} `invalid-request`, also if no user could manage users afterwards
+   * @throws {QuorliteError} `invalid-request` if the change is invalid, or if afterwards nobody
+   *   would have permission to manage users
    */
   set(username: string, change: unknown, timeoutMs: number): Promise<UserInfo>;
   remove(username: string, timeoutMs: number): Promise<void>;
-  /** Creates a token, which is returned only this once. @throws {QuorliteError} `name-taken` */
+  /**
+   * Creates a token and returns it. Only its hash is stored, so it cannot be retrieved later.
+   *
+   * @throws {QuorliteError} `name-taken`
+   */
   addToken(username: string, name: string, timeoutMs: number): Promise<string>;
   removeToken(username: string, name: string, timeoutMs: number): Promise<void>;
 }

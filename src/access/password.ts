@@ -3,13 +3,16 @@ import { createHash, randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
 /** The scrypt parameters. One hash takes 32 MiB of memory and about 60 ms. */
 const COST = { ln: 15, r: 8, p: 1 } as const;
 
-/** Limits the cost of a stored hash, so that checking it cannot exhaust the node's memory. */
+/**
+ * The most memory that a password check may use. A stored hash contains its own scrypt parameters,
+ * and is rejected if they would need more.
+ */
 const MEMORY_BYTES_MAX = 268_435_456;
 
 const SALT_BYTES = 16;
 const HASH_BYTES = 32;
 
-/** The common hash format `$scrypt$ln=15,r=8,p=1$SALT$HASH`, in base64 without padding. */
+/** Matches `$scrypt$ln=15,r=8,p=1$SALT$HASH`, where SALT and HASH are base64 without padding. */
 const FORM = /^\$scrypt\$ln=(\d{1,2}),r=(\d{1,2}),p=(\d{1,2})\$([\w+/]+)\$([\w+/]+)$/;
 
 interface Hashed {
@@ -18,7 +21,10 @@ interface Hashed {
   readonly hash: Buffer;
 }
 
-/** A dummy hash that matches no password. It keeps the timing equal when there is no real hash. */
+/**
+ * A dummy hash that matches no password. It is checked when there is no real hash, so that the
+ * response time does not reveal whether a user exists.
+ */
 const NOBODY: Hashed = {
   cost: COST,
   salt: randomBytes(SALT_BYTES),
@@ -39,8 +45,8 @@ export function isHashed(text: string): boolean {
 }
 
 /**
- * Whether `given` matches the stored password `kept`, which is plain text or a hash. The check
- * takes the same time for a wrong password and for an unknown user (null).
+ * Whether `given` matches the stored password `kept`, which is plain text or a hash. Pass null as
+ * `kept` for an unknown user. The check then fails, but takes as long as for a wrong password.
  */
 export async function isPassword(given: string, kept: string | null): Promise<boolean> {
   const hashed = readHashed(kept ?? '');

@@ -14,7 +14,7 @@ export const PERMISSIONS = [
   'join-read-only',
   'join-read-replica',
   'ui',
-  // Not in rqlite: create, change and drop databases and users.
+  // The next two do not exist in rqlite. They allow managing databases and users.
   'databases',
   'users',
 ] as const;

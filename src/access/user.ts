@@ -32,7 +32,7 @@ export interface Token {
 /** A user as stored in the catalog or in an rqlite authentication file. */
 export interface User extends Grants {
   readonly username: string;
-  /** Plain text or the result of `hashPassword`; null if the user has no password. */
+  /** The password, as plain text or as a hash from `hashPassword`. Null if the user has none. */
   readonly password: string | null;
   readonly tokens: readonly Token[];
 }
@@ -43,7 +43,7 @@ export const EVERYBODY = '*';
 /** An empty set of permissions. */
 export const NO_GRANTS: Grants = { perms: [], databases: {} };
 
-/** Whether a user may change users, and can log in to do so. */
+/** Whether this user has permission to manage users, and also has a way to log in. */
 export function isManager({ username, perms, password, tokens }: User): boolean {
   const canAsk = username === EVERYBODY || password !== null || tokens.length > 0;
   return canAsk && (perms.includes('all') || perms.includes('users'));
@@ -56,7 +56,7 @@ type Fields = Readonly<Record<string, unknown>>;
 /**
  * Validates the fields of a user, such as `{"username":"ann","password":"…","perms":["query"]}`.
  *
- * @throws {QuorliteError} `invalid-request`, which names the field and its valid values
+ * @throws {QuorliteError} `invalid-request`; the message names the field and its valid values
  */
 export function parseUser(given: unknown): User {
   const fields = fieldsOf(given, 'a user');
@@ -71,7 +71,7 @@ export function parseUser(given: unknown): User {
     throw malformed(`"password" of ${what} must be a non-empty string`);
   if (password?.startsWith('$scrypt$') === true && !isHashed(password))
     throw malformed(
-      `the hash in "password" of ${what} cannot be used: it is truncated or its cost is too high`,
+      `the password hash of ${what} is malformed, or its scrypt parameters need too much memory`,
     );
   return {
     username,
@@ -82,7 +82,8 @@ export function parseUser(given: unknown): User {
 }
 
 /**
- * Validates `perms` and `databases`. `what` names their owner in error messages.
+ * Validates the fields `perms` and `databases`. `what` tells error messages whose permissions these
+ * are, for example "the user ann".
  *
  * @throws {QuorliteError} `invalid-request`
  */

@@ -42,7 +42,7 @@ test("readAuthFile() accepts rqlite's format and explains invalid files", () => 
     ['[{"username":"a","perms":["status"],"db":1}]', /unknown field "db" of a user; expected/],
     ['[{"username":"a"},{"username":"a"}]', /the user a is listed twice/],
     ['[{"username":"a","password":""}]', /"password" of the user a/],
-    ['[{"username":"a","password":"$scrypt$ln=40,r=8,p=1$AA$AA"}]', /cannot be used/],
+    ['[{"username":"a","password":"$scrypt$ln=40,r=8,p=1$AA$AA"}]', /need too much memory/],
     ['[{"username":"a:b"}]', /"username" must have 1/],
     [
       '[{"username":"a","databases":{"x":["status"]}}]',
@@ -60,7 +60,7 @@ test("readAuthFile() accepts rqlite's format and explains invalid files", () => 
     assert.throws(() => read(text), { code: 'configuration', message }, text);
 });
 
-test('isPassword() takes equally long for plain text, a hash and no user', async () => {
+test('isPassword() takes equally long for a plain, hashed or missing password', async () => {
   const hash = await hashPassword('é:x');
   assert.match(hash, /^\$scrypt\$ln=15,r=8,p=1\$[\w+/]{22}\$[\w+/]{43}$/);
   assert.ok(await isPassword('é:x', hash));
@@ -118,7 +118,7 @@ test('Users caches a password check until the user changes', async () => {
   await assert.rejects(async () => users.accessFor(basic('ann:a')), { code: 'unauthorized' });
 });
 
-test('accessOf() adds up what a user may do with databases and tables', () => {
+test('accessOf() combines permissions on the cluster, on databases and on tables', () => {
   const user = parseUser({
     username: 'a',
     perms: ['status'],
@@ -140,7 +140,7 @@ test('accessOf() adds up what a user may do with databases and tables', () => {
   assert.ok(!access.permits('query', 'constructor'));
 });
 
-test('all permissions on one database grant none on the cluster', () => {
+test('the "all" permission on one database grants no cluster-wide permission', () => {
   const access = accessOf([parseUser({ username: 'a', databases: { main: ['all'] } })]);
   const permitted = PERMISSIONS.filter((permission) => access.permits(permission, 'main'));
   assert.deepEqual(permitted, DATABASE_PERMISSIONS);

@@ -6,7 +6,7 @@ import { type Access, accessOf, FULL_ACCESS, PENDING_ACCESS } from './access.ts'
 import { isPassword } from './password.ts';
 import { EVERYBODY, isManager, type User } from './user.ts';
 
-/** Maximum concurrent password checks. Each takes a thread of Node's pool and 32 MiB. */
+/** Maximum concurrent password checks. Each uses a thread of Node's pool and 32 MiB of memory. */
 const CHECKS_MAX = 2;
 const WAITING_MAX = 64;
 
@@ -45,17 +45,20 @@ export class Users {
     return this.#anonymous !== FULL_ACCESS && this.#anonymous !== PENDING_ACCESS;
   }
 
-  /** Whether clients may be refused only because users of the cluster are not known yet. */
+  /** Whether the cluster's users are still being loaded. Valid logins may be refused meanwhile. */
   get arePending(): boolean {
     return this.#isPending;
   }
 
-  /** Whether one of this node's own users may change users. */
+  /** Whether a user that is configured locally on this node can manage the cluster's users. */
   get hasManager(): boolean {
     return this.#own.some(isManager);
   }
 
-  /** Restricts access until `follow` is called, even if this node has no users of its own. */
+  /**
+   * Announces that the cluster's users will be loaded. Until `follow` delivers them, access is
+   * restricted, even if this node has no local users.
+   */
   expect(): void {
     this.#isPending = true;
     this.#change();
@@ -100,7 +103,11 @@ export class Users {
     return !this.areAsked || (authorization !== null && this.#known.has(authorization));
   }
 
-  /** Checks a password and returns the user's access. @throws {QuorliteError} as `accessFor` */
+  /**
+   * Checks a password and returns the user's access.
+   *
+   * @throws {QuorliteError} the same errors as `accessFor`
+   */
   async check(username: string, password: string): Promise<Access> {
     const user = username === EVERYBODY ? null : this.find(username);
     await this.#enter();
@@ -168,12 +175,12 @@ export class Users {
     this.#anonymous = all.length === 0 ? everybody : this.#accessOf(null);
   }
 
-  /** Drops the cached logins of users that differ from `before`. */
+  /** Drops the cached logins of users that were changed or removed. `before` has the old users. */
   #forget(before: ReadonlyMap<string, User>): void {
     this.#checking.clear();
     const isChanged = (username: string): boolean =>
       !isDeepStrictEqual(before.get(username), this.#byName.get(username));
-    // The permissions of the user `*` are part of every login.
+    // Every cached login includes the permissions of the user `*`, so a change affects them all.
     if (isChanged(EVERYBODY)) this.#known.clear();
     const changed = new Set([...before.keys()].filter(isChanged));
     for (const [authorization, { username }] of this.#known)

@@ -2,10 +2,12 @@
  * The first check for every request of every protocol. It rejects cross-site browser requests,
  * authenticates the client, and determines its permissions.
  *
- * Browsers let any page send requests to any address. `Origin` identifies the page, and `Host` is
- * the host name that the page used. `Host` must be checked too, because an attacker's domain can
- * resolve to this machine (DNS rebinding), and then the two headers match. Links and embedded
- * resources carry no `Origin`; for those, `Sec-Fetch-Site` shows whether they are cross-site.
+ * Browsers let any web page send requests to any address. The `Origin` header names the page's
+ * site, and the `Host` header names the server that the page addressed. Comparing the two is not
+ * enough. An attacker can point their own domain at this machine (DNS rebinding), and then both
+ * headers contain that domain. So `Host` must also be an allowed name. Requests from links and
+ * embedded resources have no `Origin`. For those, `Sec-Fetch-Site` shows whether they are
+ * cross-site.
  */
 
 import type { Access } from '../access/access.ts';
@@ -79,7 +81,7 @@ export class Gate {
     }
     const embeds = origin === null && site === 'cross-site' && !isPublic;
     if (embeds && this.#options.allowOrigin !== '*') {
-      const text = "cross-site requests are forbidden: the allowed origin is not '*'";
+      const text = "cross-site requests are forbidden unless the node's allowed origin is '*'";
       throw new QuorliteError('forbidden', text);
     }
     return this.#options.users.accessFor(authorization);

@@ -6,7 +6,7 @@ import { requestKey } from './idempotency.ts';
 
 const WORK: Work = { statements: [], transaction: false, rows: false, format: 1 };
 
-test('requestKey() caps the received number at the request number', () => {
+test('requestKey() does not let a request acknowledge its own or later responses', () => {
   const { received } = requestKey('quorlite:c:5:9:0', WORK);
   assert.equal(received, 5);
   assert.equal(requestKey('quorlite:c:5:4:0', WORK).received, 4);

@@ -8,10 +8,13 @@ import { ALONE, CLIENT_LENGTH_MAX, type RequestKey } from '../command/request-ke
 /** Matches the keys of quorlite's client: `quorlite:<client>:<number>:<received>:<since>`. */
 const NUMBERED = /^quorlite:([\w-]{1,64}):(\d{1,15}):(\d{1,15}):(\d{1,15})$/;
 
-/** Prefix for keys that do not match `NUMBERED`, so that they cannot collide with client names. */
+/**
+ * A key that an application chose itself is stored as a client name with this prefix. The prefix
+ * prevents collisions with the names that quorlite's own client generates.
+ */
 const PREFIX = 'key ';
 
-/** One of several writes with the same `Idempotency-Key`. */
+/** Identifies one write within a request that makes several under the same `Idempotency-Key`. */
 interface Part {
   /** Zero-based position of this write. */
   readonly number: number;
@@ -22,8 +25,9 @@ interface Part {
 const WHOLE: Part = { number: 0, transaction: '' };
 
 /**
- * Builds a request key from the `Idempotency-Key` header `text`. The leader rejects a standalone
- * key that is reused for different statements or a different transaction.
+ * Builds a request key from `text`, the value of the `Idempotency-Key` header. If the application
+ * chose the key itself, the result includes a hash of the statements and the transaction. This lets
+ * the leader reject a key that is reused for a different request.
  *
  * @throws {QuorliteError} `invalid-request` if `text` is empty or too long
  */

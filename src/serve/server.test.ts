@@ -80,7 +80,7 @@ test('HttpServer answers other connections while one waits', async () => {
   assert.match(await slow.answer(), /"a":1/);
 });
 
-test('HttpServer answers 503 when too many requests of a connection wait', async () => {
+test('HttpServer answers 503 when a connection pipelines too many requests', async () => {
   await using setup = await setUp({ pipelinedMax: 2 });
   const { release, held } = hold(setup.database);
   const client = await setup.connect();
@@ -199,7 +199,7 @@ test('HttpServer refuses a body that is too large and keeps the connection', asy
   assert.equal(setup.database.calls.length, 1);
 });
 
-test('HttpServer refuses an empty Idempotency-Key, which would protect nothing', async () => {
+test('HttpServer refuses an empty Idempotency-Key header', async () => {
   await using setup = await setUp();
   const client = await setup.connect();
   client.write(post('["a"]').replace('\r\n\r\n', '\r\nIdempotency-Key: \r\n\r\n') + PING);
@@ -471,7 +471,7 @@ test('HttpServer does not execute cross-origin requests', async () => {
   assert.deepEqual(setup.database.calls, []);
 });
 
-test('/status names the process, the server and the version, and has other sections', async () => {
+test('/status reports the process, the server and sections from other components', async () => {
   await using setup = await setUp({}, { sections: () => ({ disco: { mode: 'dns' } }) });
   const ask = async (path: string): Promise<unknown> =>
     (await fetch(`http://${setup.server.address}${path}`)).json();

@@ -61,18 +61,18 @@ export interface HttpServerOptions extends GateOptions {
   readonly directory: UserDirectory;
   readonly databases: Databases;
   readonly logger: Logger;
-  /** The product's version, for `/status`. */
+  /** The version of quorlite, shown in `/status`. */
   readonly version: string;
-  /** Usually `DEFAULT_WRITE_QUEUE`. */
+  /** How queued writes are batched. Usually `DEFAULT_WRITE_QUEUE`. */
   readonly writeQueue: WriteQueueOptions;
   /** Returns additional top-level sections for `/status`. */
   readonly sections: StatusSources['sections'];
-  /** Null disables TLS. */
+  /** Performs the TLS handshake with clients. If null, the server uses unencrypted HTTP. */
   readonly tls: TlsAcceptor | null;
   /** Returns the counters of automatic backups, or null if they are not configured. */
   readonly backupCounts: () => BackupCounts | null;
   readonly writeMetrics?: MonitoringSources['writeMore'];
-  /** Usually `DEFAULT_HTTP_LIMITS`. */
+  /** The server's size, connection and time limits. Usually `DEFAULT_HTTP_LIMITS`. */
   readonly limits: HttpLimits;
 }
 
@@ -204,12 +204,13 @@ export class HttpServer {
     this.#answers.closeAfterAnswers();
     for (const follower of this.#followers) follower.leave();
     const { promise: closed, resolve } = Promise.withResolvers<void>();
-    // The callback's only error means that the server was not listening, which is harmless.
+    // Ignore the callback's error. It can only mean that the server was not listening.
     this.#server.close(() => {
       resolve();
     });
     this.#turns.closeIdle();
-    // Responses that already started, such as streams, leave their connections open when done.
+    // A response that began before the shutdown, such as a stream, leaves its connection open when
+    // it ends. So keep checking for idle connections.
     const sweep = setInterval(() => this.#turns.closeIdle(), SWEEP_MS);
     const grace = setTimeout(() => {
       this.#options.logger.warn?.('Closing connections with unfinished requests', {
@@ -236,7 +237,8 @@ export class HttpServer {
       noDelay: true,
       shouldUpgradeCallback: isWebSocket,
     });
-    // Node before 24.9 lacks this callback and would send all upgrades, such as h2c, here.
+    // Accept WebSockets only if Node supports `shouldUpgradeCallback` (24.9 and later). Older
+    // versions would send every upgrade request to this listener, including those for HTTP/2.
     if ('shouldUpgradeCallback' in server) {
       server.on('upgrade', (request, socket, head) => {
         const taker = ChangeSockets.takes(request) ? this.#changeSockets : sockets;
@@ -267,7 +269,8 @@ export class HttpServer {
       limits: this.#options.limits,
       turns: this.#turns,
       budget: this.#budget,
-      // Large bodies of unverified clients go to Node's server, to authenticate before reading.
+      // The fast path reads the whole body before it checks credentials. So it takes a large body
+      // only from a client with a cached login. On Node's server, credentials are checked first.
       takes: ({ target, sender, bodyBytes }) =>
         this.#router.find(target.path)?.isFrequent === true &&
         (bodyBytes <= UNCOUNTED_BYTES || users.isKnown(sender.authorization)),

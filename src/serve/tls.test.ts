@@ -64,7 +64,7 @@ test('HTTPS: one connection works on the fast path and in the Node.js server', a
   assert.match(await client.answer(), /^HTTP\/1.1 200 OK\r\n/);
 });
 
-test('HTTPS: bodies of several megabytes, whole or in chunks', async () => {
+test('HTTPS: large request bodies are accepted, with or without chunked encoding', async () => {
   await using setup = await start();
   const body = JSON.stringify([['INSERT INTO t VALUES(?)', 'x'.repeat(5_000_000)]]);
   await using client = await dial(setup);

@@ -1,5 +1,5 @@
-// The tests share one cluster and one page, and build on each other. The nodes are sidecars, which
-// do all that other nodes do and also have shards.
+// The tests share one cluster and one browser page, and each depends on the tests before it. The
+// nodes run as sidecars, so that the console's shard view can be tested along with the rest.
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -22,7 +22,7 @@ SELECT * FROM city;`;
 const resources = new AsyncDisposableStack();
 let cluster: FaultCluster;
 let user: Visitor;
-/** The node that serves the page. */
+/** The index of the cluster node that serves the console to the browser. */
 let own = 0;
 
 before(async () => {
@@ -82,7 +82,7 @@ test('a node says how to build the console, and serves it once it is built', asy
   assert.match(await page(), /<script type="module"/);
 });
 
-test('a node serves only the files of the console, behind the gate', async () => {
+test('a node serves only the console files, and checks Host and Origin', async () => {
   const { headers } = await head('/console/');
   assert.match(String(headers['content-security-policy']), /^default-src 'none'.*ancestors 'none'/);
   assert.equal(headers['content-encoding'], undefined);
@@ -93,7 +93,7 @@ test('a node serves only the files of the console, behind the gate', async () =>
   assert.equal((await head('/console/session', { origin: 'http://evil.example' })).statusCode, 403);
 });
 
-inBrowser('the first load is under 150 kB, also of the SQL page', async () => {
+inBrowser('the overview and the SQL page each download less than 150 kB', async () => {
   const downloaded = `performance.getEntries().filter((one) => one.initiatorType !== 'fetch')
     .reduce((sum, one) => sum + (one.encodedBodySize ?? 0), 0)`;
   for (const [target, part] of [
@@ -107,7 +107,7 @@ inBrowser('the first load is under 150 kB, also of the SQL page', async () => {
   }
 });
 
-inBrowser('the overview has the lag of every node, and a digit opens a page', async () => {
+inBrowser('the overview shows the lag of every node, and a digit key opens a page', async () => {
   await user.sees('3 of 3');
   await user.page.locator('[data-label^=Lag]', { hasText: /^0$/ }).nth(2).waitFor();
   await user.page.keyboard.press('4');
@@ -116,7 +116,7 @@ inBrowser('the overview has the lag of every node, and a digit opens a page', as
   await user.sees('Created shop.');
 });
 
-inBrowser('the editor shows exact values, completes names, and explains', async () => {
+inBrowser('the editor shows exact values, name completions and query plans', async () => {
   await user.go('sql/shop');
   await user.run(SCRIPT);
   await user.sees('4 statements in');
@@ -142,7 +142,7 @@ inBrowser('the editor shows exact values, completes names, and explains', async 
   await user.shoot('plan');
 });
 
-inBrowser('the editor bounds rows, stops at an error, and asks before a drop', async () => {
+inBrowser('the editor limits rows, stops at an error, and asks before a DROP', async () => {
   await user.run('WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT i FROM n');
   await user.sees('First 1,000 rows; there are more');
   await user.run('BEGIN; DELETE FROM city WHERE 1; SELECT nope; COMMIT');
@@ -161,7 +161,7 @@ inBrowser('the editor bounds rows, stops at an error, and asks before a drop', a
   await user.shoot('schema');
 });
 
-inBrowser('the tail shows exact changes, also those made during a pause', async () => {
+inBrowser('the Changes page shows exact values and catches up after a pause', async () => {
   await user.go('changes/shop');
   await user.press('Record changes');
   await user.sees(/^Live$/);
@@ -280,7 +280,7 @@ inBrowser('the console shows that another node was killed, and still writes', as
   await user.sees('1 row changed');
 });
 
-inBrowser('the console says when its own node is gone, and that a write is unknown', async () => {
+inBrowser('the console reports an unknown write outcome when its node is killed', async () => {
   cluster.signal(own, 'SIGSTOP');
   await user.run("INSERT INTO city (name) VALUES ('Alta')");
   await user.sees('Running…');

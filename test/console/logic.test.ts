@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { parseMetrics, pointBetween, type Scrape } from '../../console/api/metrics.ts';
 import { bounded, isDestructive } from '../../console/api/statements.ts';
 
-test('bounded() limits a SELECT without a limit, and never a write', () => {
+test('bounded() adds a LIMIT to a SELECT that has none, but never to a write', () => {
   for (const sql of ["SELECT 'limit' -- note\n", 'WITH a AS (SELECT 1 LIMIT 1) SELECT * FROM a'])
     assert.equal(bounded(`${sql};`), `${sql}\nLIMIT 1001`);
   for (const sql of [
@@ -18,7 +18,7 @@ test('bounded() limits a SELECT without a limit, and never a write', () => {
     assert.equal(bounded(sql), sql);
 });
 
-test('isDestructive() finds drops, and changes of all rows', () => {
+test('isDestructive() detects DROP, and DELETE or UPDATE without WHERE', () => {
   for (const sql of [
     'drop table t',
     'ALTER TABLE t DROP a',

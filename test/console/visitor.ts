@@ -3,14 +3,14 @@ import path from 'node:path';
 
 import type { Locator, Page } from 'playwright-core';
 
-/** The installed browser; undefined if there is none. */
+/** The path of the Chromium executable, or undefined if none is installed. */
 export const CHROMIUM: string | undefined =
   process.env['QUORLITE_CHROMIUM'] ??
   ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'].find(existsSync);
 
 const SHOTS = process.env['QUORLITE_SCREENSHOTS'];
 
-/** Uses the console as a person does. */
+/** Drives the console in a browser, the way a user would. */
 export class Visitor {
   readonly page: Page;
   /** Uncaught errors, content security policy violations, and HTTP Basic authentication prompts. */
@@ -60,7 +60,8 @@ export class Visitor {
   /** Replaces the text of the editor, and presses `key`. */
   async run(sql: string, key = 'ControlOrMeta+Enter'): Promise<void> {
     await this.page.locator('.cm-content').press('ControlOrMeta+a');
-    // Typing over coloured text makes Chromium try an inline style, which the policy reports.
+    // Delete the selection before typing. If highlighted text is overwritten directly, Chromium
+    // adds an inline style, which is reported as a content security policy violation.
     await this.page.keyboard.press('Backspace');
     await this.page.keyboard.insertText(sql);
     await this.page.keyboard.press(key);

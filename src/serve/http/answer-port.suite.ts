@@ -1,6 +1,9 @@
 import type { StreamPort } from './answer-port.ts';
 
-/** A fake response that records its output. It stays unread until the test calls `take`. */
+/**
+ * A fake response that records its output. Its simulated client does not read the response until
+ * the test calls `take`.
+ */
 export class RecordedAnswer implements StreamPort {
   shouldKeepAlive = true;
   writableEnded = false;

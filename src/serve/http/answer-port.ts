@@ -9,9 +9,15 @@ export interface AnswerPort {
   shouldKeepAlive: boolean;
   /** The status passed to `writeHead`. */
   readonly statusCode: number;
-  /** Marks the response as an error for metrics, because some errors have status 200. */
+  /**
+   * Whether metrics count this response as an error. The status code alone cannot tell, because
+   * some errors are sent with status 200.
+   */
   isError?: boolean;
-  /** Leaves out `WWW-Authenticate`, which makes a browser open its own sign-in dialog. */
+  /**
+   * If true, the `WWW-Authenticate` header is omitted, so that a browser does not open its own
+   * sign-in dialog.
+   */
   omitsChallenge?: boolean;
   /** `fields` is a flat list of alternating header names and values. */
   writeHead(status: number, fields: string[]): unknown;
@@ -33,7 +39,10 @@ export interface AnswerPort {
   destroy(): unknown;
 }
 
-/** A response that can stream its body. Routes marked `isFrequent` must not stream. */
+/**
+ * A response that can stream its body. Routes marked `isFrequent` must not call `stream`, because
+ * the fast path that serves them does not support it.
+ */
 export interface StreamPort extends AnswerPort {
   /**
    * Streams the body with backpressure. If `pieces` fails, the connection is aborted, so that the

@@ -1,15 +1,22 @@
 import { CLIENT_RATE_MIN } from './limits.ts';
 
 /**
- * The first bytes of each body do not count against the memory budget, so stalled large uploads
- * cannot block small requests. The connection limit bounds this memory.
+ * This many bytes at the start of each request body do not count against the memory budget. Small
+ * requests therefore succeed even when stalled uploads have used up the budget. The uncounted
+ * memory is still bounded, because the number of connections is limited.
  */
 export const UNCOUNTED_BYTES = 65_536;
 
-/** The window for measuring a client's upload rate, and so the longest pause that is tolerated. */
+/**
+ * The period over which a client's upload rate is measured. A client that sends too little in this
+ * period counts as slow, and may be disconnected when memory runs out.
+ */
 const RATE_MS = 4_000;
 
-/** A body's size and the time when it had last grown by `CLIENT_RATE_MIN * RATE_MS` bytes. */
+/**
+ * The size of a request body at a point in time, used to detect slow uploads. A new mark is
+ * recorded whenever the body has grown by `CLIENT_RATE_MIN * RATE_MS` bytes.
+ */
 interface Mark {
   readonly bytes: number;
   readonly ms: number;
@@ -45,7 +52,10 @@ export class BodyBudget {
     return this.#bytes;
   }
 
-  /** Reserves `more` bytes, evicting slow clients if needed. Returns false if they do not fit. */
+  /**
+   * Reserves memory for `more` additional bytes of `body`, disconnecting slow clients if needed.
+   * Returns false if the budget still has no room.
+   */
   hold(body: ArrivingBody, more: number): boolean {
     const have = body.bytes + more;
     const bytes = countedOf(have) - countedOf(body.bytes);

@@ -1,4 +1,4 @@
-/** Enough for a node id in JSON. Larger documents could be slow to parse. */
+/** Default size limit of a JSON body. A node id fits, and larger bodies could be slow to parse. */
 const BYTES_MAX = 4096;
 
 /** Returns the node id in a `DELETE /remove` body, or null unless the body is `{"id":"…"}`. */
@@ -9,7 +9,10 @@ export function parseRemove(body: Buffer): string | null {
   return typeof id === 'string' ? id : null;
 }
 
-/** Parses a `POST /leader` body into the target node (null for any) or a 400 error message. */
+/**
+ * Parses the body of `POST /leader`. Returns the id of the node that should become leader (null if
+ * any node will do), or the error message for a 400 response.
+ */
 export function parseStepdown(
   body: Buffer,
   contentType: string,

@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import { ArrivingBody, type BodyBudget } from './body-budget.ts';
 import { answerLate } from './client-error.ts';
 
-/** The result of reading a body. `gone` means that the client disconnected before its end. */
+/** The result of reading a request body. `gone` means that the client disconnected midway. */
 export type BodyOutcome =
   | { readonly kind: 'body'; readonly bytes: Buffer }
   | { readonly kind: 'too-large'; readonly bytesMax: number }
@@ -14,7 +14,7 @@ const GONE: BodyOutcome = { kind: 'gone' };
 const OVERLOADED: BodyOutcome = { kind: 'overloaded' };
 
 /**
- * Reads request bodies within limits.
+ * Reads request bodies, enforcing a size limit for each body and a memory budget for all of them.
  *
  * The rest of a rejected body, up to twice `bodyBytesMax`, is read and discarded. This lets the
  * client finish writing, receive the error and reuse the connection. Closing immediately would
@@ -30,7 +30,10 @@ export class BodyReader {
     this.#budget = budget;
   }
 
-  /** Reads a body and calls `then` once. The memory stays reserved until `then` returns. */
+  /**
+   * Reads a request body and calls the callback `then` exactly once. The body counts against the
+   * memory budget until the callback returns.
+   */
   read(request: IncomingMessage, then: (outcome: BodyOutcome) => void): void {
     new Reading({ request, budget: this.#budget, bytesMax: this.#bytesMax, done: then }).start();
   }
@@ -47,7 +50,10 @@ class Reading {
     this.#giveUp();
   });
   #discarded = 0;
-  /** `dropping`: incoming data is discarded, and `done` has not been called yet. */
+  /**
+   * In the state `dropping`, the client was too slow and its data is discarded until the connection
+   * closes. In the state `settled`, the outcome has been reported to `#done`.
+   */
   #state: 'reading' | 'dropping' | 'settled' = 'reading';
 
   constructor(options: {

@@ -1,7 +1,10 @@
 import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 
-/** Delay before closing. Closing with unread input sends a reset, which can drop the response. */
+/**
+ * How long a socket stays open after an error response. Closing a socket with unread input sends a
+ * TCP reset, and the client could then lose the response.
+ */
 const LINGER_MS = 1_000;
 
 /** An error response that is sent before the connection is closed. */

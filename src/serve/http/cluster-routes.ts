@@ -30,7 +30,10 @@ export interface ClusterRoutesOptions {
   readonly server: () => ServerStatus;
 }
 
-/** A zero timeout lists nodes without contacting them, so a hung node cannot delay `/status`. */
+/**
+ * With this timeout, `Database.nodes` lists the nodes without contacting them. An unresponsive node
+ * then cannot delay the response.
+ */
 const NO_PROBE_MS = 0;
 
 const NO_LEADER = { status: 503, text: 'leader not found', code: 'no-leader' } as const;
@@ -141,7 +144,7 @@ function snapshotHandler({ answers }: ClusterRoutesOptions): Handler {
 function statusHandler({ answers, logger, server }: ClusterRoutesOptions): Handler {
   return async ({ response, parameters, database }) => {
     const nodes = await database.nodes(NO_PROBE_MS).catch((error: unknown) => {
-      // A status without the list of nodes is better than none while there is no leader.
+      // `/status` should work even without a leader, so respond with an empty node list.
       logger.debug?.('Cannot list the nodes for the /status response', { error });
       return [];
     });

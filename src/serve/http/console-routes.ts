@@ -7,17 +7,20 @@ import type { Handler, Route } from './exchange.ts';
 import { nodeDocument } from './nodes.ts';
 import type { Answers } from './response.ts';
 
-/** What the routes of the console need. */
+/** Dependencies of the web console's routes. */
 export interface ConsoleRoutesOptions {
   readonly answers: Answers;
   readonly databases: Pick<Databases, 'known'>;
   readonly asksUsers: () => boolean;
 }
 
-/** The same directory from `src/` and from `dist/`. */
+/** The directory of the built console. The path works whether we run from `src/` or `dist/`. */
 const BUILD = '../../../dist/console/';
 
-/** The build has no subdirectories, so a name never needs a slash, an escape or a second dot. */
+/**
+ * Matches the URL path of a console file. To prevent path traversal, a file name may not contain a
+ * slash, a percent escape or a second dot.
+ */
 const FILE = /^\/console\/([\w-]{1,100}\.(js|css|svg))?$/;
 
 const TYPES: Readonly<Record<string, string>> = {
@@ -45,12 +48,16 @@ const NOT_BUILT = `<!doctype html>
 The node can keep running.</p></html>
 `;
 
-/** `/console/`: the files of the web console, which are public, and the rights of its user. */
+/**
+ * The routes under `/console/`. They serve the web console's static files, which need no login, as
+ * well as the current user's permissions and the list of nodes.
+ */
 export function consoleRoutes(options: ConsoleRoutesOptions): Readonly<Record<string, Route>> {
   const redirect: Handler = ({ response }) => {
     options.answers.redirect(response, '/console/');
   };
-  // The keys of `/nodes` are rqlite's, and do not show the lag.
+  // Like `/nodes`, but adds each node's applied index, so that the console can show replication
+  // lag. `/nodes` itself has only the fields that rqlite defines.
   const members: Handler = async ({ response, parameters, database }) => {
     const views = await database.nodes(parameters.timeoutMs);
     const nodes = views.map((one) => ({ ...nodeDocument(one), applied_index: one.appliedIndex }));
@@ -73,7 +80,8 @@ function fileHandler({ answers }: ConsoleRoutesOptions): Handler {
       answers.empty(response, 404);
       return;
     }
-    // All names but that of the page contain a hash of the content.
+    // Files other than index.html can be cached forever, because their names contain a hash of
+    // their content.
     const cache = type === 'html' ? 'no-store' : 'max-age=31536000, immutable';
     const more = [...HEADERS, 'Cache-Control', cache];
     if (isGzip && file !== null) more.push('Content-Encoding', 'gzip');
@@ -81,7 +89,10 @@ function fileHandler({ answers }: ConsoleRoutesOptions): Handler {
   };
 }
 
-/** Unlike `/databases`, it needs no leader, and tells users without `status` their databases. */
+/**
+ * `GET /console/session`: returns the user's permissions and the databases that the user can see.
+ * Unlike `/databases`, it works without a leader and without the `status` permission.
+ */
 function sessionHandler({ answers, databases, asksUsers }: ConsoleRoutesOptions): Handler {
   return ({ response, access, parameters }) => {
     if (access.isPending === true)

@@ -54,7 +54,8 @@ export class DataRoutes {
           return;
         }
         const reply = await this.#options.inFlight.run(() => this.#ask(kind, exchange, statements));
-        // Only a read's result may be discarded, because the client can safely retry a read.
+        // If there is no memory to buffer the response, fail the request. This is done only for
+        // reads, because a client can safely retry a read.
         if (kind === 'query' && !this.#options.answers.hasSpace(reply.body.length)) {
           const text = 'too many large responses are waiting to be sent, try again later';
           throw new QuorliteError('overloaded', text);
@@ -158,7 +159,10 @@ export function isReachable(node: NodeView | null): node is NodeView {
   return node !== null && node.clientAddress !== '';
 }
 
-/** Returns this request's URL on another node. The database name is always passed as `db=`. */
+/**
+ * Returns the URL of this request on the node at `clientAddress`, for a redirect. If the client
+ * named the database in the path or in a header, the URL names it with `db=` instead.
+ */
 export function locationOn(
   clientAddress: string,
   { target, name, parameters }: Pick<Admitted, 'target' | 'name' | 'parameters'>,

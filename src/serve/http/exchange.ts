@@ -37,13 +37,13 @@ export interface Exchange {
   readonly namespace: string;
   /** The `Last-Event-ID` header, sent to resume an event stream, or empty if absent. */
   readonly lastEventId: string;
-  /** The header `Accept-Encoding`; not read on frequent routes. */
+  /** The `Accept-Encoding` header. Undefined on the fast path, which does not parse it. */
   readonly acceptEncoding?: string;
   /** The request's trace context, or null. */
   readonly trace: TraceFields | null;
   /** Reads the whole body and calls `then` exactly once, possibly synchronously. */
   readonly readBody: (then: (outcome: BodyOutcome) => void) => void;
-  /** Streams the body without a size limit. Use either this or `readBody`. */
+  /** Streams the request body without a size limit. Cannot be combined with `readBody`. */
   readonly pieces: () => AsyncIterable<Uint8Array>;
   readonly response: StreamPort & Reader;
 }
@@ -112,15 +112,16 @@ function pathStart(url: string): number {
 /** Parsing a body or message of this size noticeably blocks the event loop. */
 const LONG_BODY_BYTES = 262_144;
 
-/** Resolves when the most recent large body may be parsed. */
+/** Resolves when the last large request body in the queue may be parsed. */
 let lastTurn: Promise<void> = Promise.resolve();
 
-/** Total size of large bodies waiting to be parsed, counted separately from incoming bodies. */
+/** Total size of the large request bodies that have fully arrived and are waiting to be parsed. */
 let waitingBytes = 0;
 
 /**
- * Reads the body. Only one large body is returned per event loop iteration, so the node can send
- * heartbeats and serve small requests in between.
+ * Reads the whole request body. Parsing a large body blocks the event loop, so at most one large
+ * body is returned per event loop iteration. In between, the node can send heartbeats and serve
+ * small requests.
  *
  * @throws {QuorliteError} `too-large`, `overloaded`
  */
@@ -143,7 +144,8 @@ export async function bodyOf({ readBody }: Pick<Exchange, 'readBody'>): Promise<
 export function turnFor(bytes: number): Promise<void> | null {
   if (bytes < LONG_BODY_BYTES) return null;
   const isOverloaded = waitingBytes + bytes > DEFAULT_HTTP_LIMITS.bodyBytesTotalMax;
-  // A single waiting body is always accepted: the configured size limit may exceed this total.
+  // Always accept a body if no other is waiting. The operator may have allowed single bodies that
+  // are larger than the total limit.
   if (isOverloaded && waitingBytes > 0) throw bodyError({ kind: 'overloaded' });
   waitingBytes += bytes;
   lastTurn = lastTurn.then(async () => {

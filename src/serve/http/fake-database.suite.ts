@@ -54,12 +54,12 @@ export class FakeDatabase implements Database {
   readonly calls: Call[] = [];
   readonly abandoned: string[] = [];
   readonly backups: BackupRequest[] = [];
-  /** The `reader` of the most recent request. */
+  /** The `reader` of the latest request. Tests use it to detect that the client disconnected. */
   reader: Reader | undefined;
   /** Produces the replies of `execute` and `query`. Tests may replace it to delay a reply. */
   onData: (call: Call & { kind: 'execute' | 'query' }) => Promise<Reply> = (call) =>
     Promise.resolve(call.kind === 'execute' ? replyOf('{}') : replyOf(SELECT_ONE));
-  /** If set, the other asynchronous methods reject with this error. */
+  /** If set, all asynchronous methods except `execute` and `query` reject with this error. */
   failure: QuorliteError | null = null;
   leaderNode: NodeView | null = nodeOf(1);
   members: readonly NodeView[] = [nodeOf(2), nodeOf(1), nodeOf(3, { voter: false })];
@@ -182,7 +182,7 @@ const STATUS: DatabaseStatus = {
   diskLow: false,
 };
 
-/** A cluster with one database. */
+/** Returns a fake `Databases` that contains only the database `main`. */
 export function databasesOf(main: Database): Databases {
   const refuse = (): Promise<never> => {
     return Promise.reject(new QuorliteError('unknown-database', 'only "main" exists'));

@@ -14,7 +14,7 @@ import { PLAIN_OPTIONS } from './server.suite.ts';
  *
  *   === title
  *   database: optional behavior of the fake database (see `script`)
- *   the request, `Content-Length: *` being filled in
+ *   the request (the test replaces the * in `Content-Length: *` with the actual length)
  *   ---
  *   -> the calls that the database received
  *   the response, without its Date header
@@ -31,7 +31,7 @@ for (const [name, more] of readdirSync(TESTDATA).flatMap((file) => [
   [file, ''] as const,
   [file, NOT_PLAIN] as const,
 ])) {
-  const way = more === '' ? 'read either way' : "read by Node's server";
+  const way = more === '' ? 'with the fast path enabled' : "read by Node's server";
   test(`HttpServer responses match ${name}, ${way}`, async () => {
     const database = new FakeDatabase();
     const server = new HttpServer({ ...PLAIN_OPTIONS, databases: databasesOf(database) });

@@ -1,9 +1,12 @@
 import type { Socket } from 'node:net';
 
-/** The prefix of every response, regardless of its status. */
+/** Every response starts with these bytes, so they can be sent before the status is known. */
 const BEGINNING = 'HTTP/1.1 ';
 
-/** Interval between probe bytes. Sending all of them takes longer than a slow round trip. */
+/**
+ * The interval between the bytes that are sent early to probe the connection. There are only nine
+ * such bytes, and together they must last longer than a round trip on a slow network.
+ */
 const BYTE_MS = 250;
 
 /**

@@ -20,7 +20,8 @@ export function indentJson(json: string): string {
         break;
       case 0x5b: // [
       case 0x7b: {
-        // Keep `[]` and `{}` on one line. In ASCII, a closing bracket is its opening bracket + 2.
+        // Keep `[]` and `{}` on one line. In both pairs, the ASCII code of the closing bracket is 2
+        // higher than that of the opening bracket.
         if (json.charCodeAt(at + 1) === json.charCodeAt(at) + 2) {
           at++;
           break;

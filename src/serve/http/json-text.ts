@@ -5,12 +5,15 @@ import { QuorliteError } from '../../base/errors.ts';
 /** Any JSON up to this length parses in milliseconds, so it is not checked. */
 const UNCHECKED_LENGTH_MAX = 65_536;
 
-/** Maximum number of arrays and objects. Parsing one costs as much as a hundred characters. */
+/**
+ * Maximum number of arrays and objects in a request. Each takes about as long to parse as a hundred
+ * characters of other JSON.
+ */
 const CONTAINERS_MAX = 400_000;
 
 const STRINGS_MAX = 2_000_000;
 
-/** Maximum number of distinct keys. Each costs V8 a few microseconds. */
+/** Maximum number of distinct object keys in a request. V8 spends a few microseconds on each. */
 const NAMES_MAX = 100_000;
 
 /** Maximum key length. V8 needs quadratic time for keys longer than 16,383 characters. */
@@ -53,7 +56,10 @@ export function checkJson(json: string): void {
   if (names.size > NAMES_MAX) throw tooLarge(NAMES_MAX, 'distinct JSON keys');
 }
 
-/** Returns the index of the closing quote of the string at `start`, or the length if unclosed. */
+/**
+ * Returns the index of the quote that closes the JSON string beginning at `start`. Returns
+ * `json.length` if the string is never closed.
+ */
 export function endOfString(json: string, start: number): number {
   let at = json.indexOf('"', start + 1);
   while (at > 0 && isEscaped(json, at)) at = json.indexOf('"', at + 1);

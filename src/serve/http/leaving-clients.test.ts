@@ -5,7 +5,7 @@ import { QuorliteError } from '../../base/errors.ts';
 import { type FakeDatabase, replyOf } from './fake-database.suite.ts';
 import { setUp } from './server.suite.ts';
 
-const WAYS = { 'read by us': '', "read by Node's server": 'TE: trailers\r\n' };
+const WAYS = { 'read by the fast path': '', "read by Node's server": 'TE: trailers\r\n' };
 const LEAVES = {
   'closes its connection': 'destroy',
   'resets its connection': 'resetAndDestroy',

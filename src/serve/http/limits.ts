@@ -38,13 +38,15 @@ export const DEFAULT_HTTP_LIMITS: HttpLimits = {
   // Eight responses of the maximum size.
   untakenBytesMax: 512 * MEBIBYTE,
   connectionsMax: 10_000,
-  // Bounds queueing delay: this is 0.1 s of work at 40,000 writes per second.
+  // This limits how long a request waits behind others. At 40,000 writes per second, 4,096 requests
+  // take about 0.1 s.
   inFlightMax: 4_096,
   pipelinedMax: 256,
   headerBytesMax: 64 * 1024,
   headersTimeoutMs: 20_000,
   // A large database takes long to upload.
   requestTimeoutMs: 3_600_000,
-  // Longer than the minute that load balancers keep idle connections, so that they close first.
+  // Load balancers usually close idle connections after a minute. Wait longer than that, so that we
+  // never close a connection that a load balancer is about to reuse.
   keepAliveTimeoutMs: 75_000,
 };

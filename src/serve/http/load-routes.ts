@@ -6,7 +6,10 @@ import { runScript } from './run-script.ts';
 /** The first bytes of every SQLite database file. */
 const MAGIC = Buffer.from('SQLite format 3\0');
 
-/** `POST /db/load` and `/boot`: a SQLite file replaces the database, a script is executed on it. */
+/**
+ * `POST /db/load` and `POST /boot`. Both replace the database with an uploaded SQLite file.
+ * `/db/load` also accepts a SQL script, which it runs on the existing database.
+ */
 export function loadRoutes(
   databases: Databases,
   answers: Answers,

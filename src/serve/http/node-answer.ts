@@ -7,7 +7,10 @@ import type { Reader } from '../../base/reader.ts';
 import type { StreamPort } from './answer-port.ts';
 import type { Turns } from './turns.ts';
 
-/** A response written by Node's HTTP server. Ending it starts the connection's next request. */
+/**
+ * A response that is written by Node's HTTP server. When it ends, the next pipelined request on its
+ * connection starts.
+ */
 export class NodeAnswer implements StreamPort, Reader {
   isError = false;
   readonly #response: ServerResponse;
@@ -37,7 +40,8 @@ export class NodeAnswer implements StreamPort, Reader {
   }
 
   get writableEnded(): boolean {
-    // An aborted stream counts as ended, because Node throws if headers are written twice.
+    // Report an aborted stream as ended. Otherwise the router would try to send an error response,
+    // and Node throws if headers are written twice.
     return this.#response.writableEnded || (this.#response.headersSent && this.#response.destroyed);
   }
 

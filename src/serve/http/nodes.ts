@@ -29,7 +29,7 @@ export function nodesJson(nodes: readonly NodeView[], version: string): string {
     return left.id < right.id ? -1 : 1;
   });
   if (version === '2') return escapedJson({ nodes: sorted.map(nodeDocument) });
-  // Built as text, because a JavaScript object would move numeric ids to the front.
+  // Build the JSON by hand to keep the sort order. An object would put numeric ids first.
   const members = sorted.map(
     (node) => `${escapedJson(node.id)}:${escapedJson(nodeDocument(node))}`,
   );

@@ -4,14 +4,14 @@ import { QuorliteError } from '../../base/errors.ts';
 import { endOfString } from './json-text.ts';
 
 /**
- * `JSON.parse` returns the same number for `2` and `2.0`, which SQLite distinguishes, and rounds
- * large integers. Such numbers are therefore turned into strings with this random prefix before
- * parsing. (A reviver could see the source text too, but is eight times slower.) The prefix is
- * short and needs no JSON escaping.
+ * A random prefix that marks a string as the source text of a JSON number. `JSON.parse` rounds
+ * large integers, and returns the same value for `2` and `2.0`, which differ in SQLite. To preserve
+ * such numbers, we turn them into marked strings before parsing. (A `JSON.parse` reviver could also
+ * see the source text, but is eight times slower.) The prefix is short and needs no JSON escaping.
  */
 const MARK = `\x7f${randomBytes(6).toString('base64')}`;
 
-/** Maximum marked numbers per body. Processing a million takes one second. */
+/** The most numbers that `markNumbers` converts in one request. A million take about a second. */
 const NUMBERS_MAX = 1_000_000;
 
 /** Maximum digits per number. Converting an integer of a million digits takes one second. */
@@ -45,7 +45,10 @@ export function markNumbers(json: string): string {
   return parts.join('');
 }
 
-/** Enforces the limit before `replace` runs, because `replace` collects all matches first. */
+/**
+ * Counts the numbers in `part` that need marking, and throws if there are more than `max`. Counting
+ * during `String.replace` would be too late, because it collects all matches in memory first.
+ */
 function countNumbers(part: string, max: number): number {
   let count = 0;
   MATTERS.lastIndex = 0;

@@ -36,7 +36,8 @@ export function otherRoutes(answers: Answers): Readonly<Record<string, Route>> {
     const fields = { contentType: 'text/plain; charset=utf-8', location: '/console/' };
     answers.pieces(response, 302, fields, [LANDING]);
   };
-  // rqlite rewrites statements before replicating them. quorlite does not, so it echoes them.
+  // In rqlite, `/db/sql` shows how statements are rewritten before replication. quorlite never
+  // rewrites statements, so it returns them unchanged.
   const sql: Handler = async (exchange) => {
     const { parameters, response } = exchange;
     if (exchange.method !== 'POST' && parameters.query === null)
@@ -46,7 +47,8 @@ export function otherRoutes(answers: Answers): Readonly<Record<string, Route>> {
     });
     answers.json(response, { results }, parameters.pretty);
   };
-  // There are no old snapshots to remove: they are deleted once sent, and have no WAL files.
+  // In rqlite, `/reap` removes old snapshots and their WAL files. quorlite keeps neither, so it
+  // always reports zero.
   const reap: Handler = ({ response, parameters }) => {
     answers.json(response, { snapshots_reaped: 0, wals_checkpointed: 0 }, parameters.pretty);
   };

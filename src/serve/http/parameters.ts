@@ -32,7 +32,10 @@ export interface Parameters {
   /** Time limit for a linearizable read, or null if not specified. */
   readonly linearizableTimeoutMs: number | null;
   readonly bounds: ReadBounds;
-  /** quorlite extension: the write option for `acknowledge=head`, otherwise an empty object. */
+  /**
+   * quorlite extension: options to add to a write request. With the parameter `acknowledge=head`, a
+   * chain confirms the write as soon as its head has it. Without it, the object is empty.
+   */
   readonly promise: Pick<WriteRequest, 'acknowledge'>;
   /** quorlite extension: the database name, or null if not specified. */
   readonly database: string | null;
@@ -64,7 +67,10 @@ export const TIMEOUT_MS = 30_000;
 /** Timeouts are capped at one hour, so that abandoned requests eventually end. */
 export const TIMEOUT_MS_MAX = 3_600_000;
 
-/** Size of the parse cache. Clients use few distinct query strings, apart from those with `q`. */
+/**
+ * Maximum number of parsed query strings in the cache. Clients repeat the same few query strings,
+ * except for those that carry SQL in `q`, which are not cached.
+ */
 const REMEMBERED_MAX = 256;
 const REMEMBERED_LENGTH_MAX = 160;
 
@@ -112,7 +118,8 @@ function splitQuery(query: string, values: Map<string, string>): string | null {
 
 /** Decodes form encoding. Returns null if a `%` is not followed by two hexadecimal digits. */
 function unescapeQuery(text: string): string | null {
-  // node:http decodes unescaped non-ASCII bytes as latin1. Browsers always escape them.
+  // A client may send non-ASCII bytes without escaping them. node:http decodes those as latin1, so
+  // they must be decoded again as UTF-8 below.
   // oxlint-disable-next-line no-control-regex -- the control characters are ASCII, too
   const ascii = /^[\x00-\x7f]*$/.test(text);
   const escaped = text.includes('%');

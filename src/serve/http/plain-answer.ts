@@ -5,7 +5,10 @@ import { assert } from '../../base/assert.ts';
 import type { Reader } from '../../base/reader.ts';
 import type { StreamPort } from './answer-port.ts';
 
-/** Valid header values (RFC 9110 5.5). Other characters could become CR or LF in latin1. */
+/**
+ * Matches a valid header value (RFC 9110 5.5). Characters above 0xFF are excluded too, because
+ * latin1 encoding keeps only their low byte, which could be CR or LF.
+ */
 const VALUE = /^[\t\x20-\x7e\x80-\xff]*$/;
 
 /** Options for writing a response on the fast path. */
@@ -18,7 +21,10 @@ export interface PlainAnswerOptions {
   readonly onEnd: (keepsAlive: boolean) => void;
 }
 
-/** Writes the same bytes as Node's HTTP server would. A small response takes a single write. */
+/**
+ * A response on the fast path. It writes the same bytes as Node's HTTP server would, but directly
+ * to the socket. A small response takes a single write.
+ */
 export class PlainAnswer implements StreamPort, Reader {
   shouldKeepAlive = true;
   statusCode = 200;

@@ -9,8 +9,9 @@ import type { PlainConnectionsOptions } from './plain-connections.ts';
 import { type PlainHead, parsePlainHead } from './plain-head.ts';
 import { SLOW_READER_MS } from './untaken-answers.ts';
 
-/** Options of a connection. `onGone` is called when it closes or is handed to Node's server. */
+/** The options of one fast-path connection. */
 export interface PlainConnectionOptions extends PlainConnectionsOptions {
+  /** Called when the connection closes or is handed over to Node's HTTP server. */
   readonly onGone: () => void;
 }
 
@@ -26,9 +27,11 @@ interface Gathering {
 const KEEP_ALIVE_GRACE_MS = 1_000;
 
 /**
- * A connection on the fast path: all of its requests so far were plain (see plain-head.ts).
+ * A connection that is served without Node's HTTP server (the fast path), because all of its
+ * requests so far were simple enough. plain-head.ts defines which requests qualify.
  *
- * It is idle, gathering a body, answering (until the write buffer has drained), or gone.
+ * At any time the connection is idle, receiving a request body, sending a response, or gone
+ * (closed, or handed over to Node's server). Sending lasts until the write buffer has drained.
  */
 export class PlainConnection {
   readonly #socket: Socket;
@@ -91,9 +94,10 @@ export class PlainConnection {
   };
 
   /**
-   * Buffers pipelined data until the previous response is sent. Node's server must not see it yet,
-   * because it sends some responses immediately (417, or 400 without Host), out of order. When the
-   * buffer is full, reading pauses, and a disconnect then goes unnoticed.
+   * Buffers pipelined data until the previous response is sent. The data cannot go to Node's server
+   * yet. That server rejects some requests immediately (with 417, or 400 for a missing Host), and
+   * its response would overtake ours. If the buffer fills up, we pause the socket, and will not
+   * notice a disconnect until it resumes.
    */
   #defer(chunk: Buffer): void {
     this.#unread.push(chunk);

@@ -122,7 +122,7 @@ test('PlainConnections answers a request whose body comes in pieces', async () =
   assert.equal(call?.kind === 'execute' && call.request.work.statements[0]?.sql, 'blåbær');
 });
 
-test('PlainConnections hands over a request that shares a chunk with a body', async () => {
+test('PlainConnections serves a request sent with the end of the previous body', async () => {
   await using setup = await setUp();
   const client = await setup.connect();
   client.socket.setNoDelay(true);
@@ -162,9 +162,9 @@ test('PlainConnections runs pipelined requests sequentially', async () => {
 
 const SECOND = {
   'has no Host': 'GET /healthz HTTP/1.1\r\n\r\n',
-  'announces too much': `${EXPECT}: 100-continue\r\nContent-Length: 999999999\r\n\r\n`,
-  'asks whether to go on': `${EXPECT}: 100-continue\r\nContent-Length: 5\r\n\r\n`,
-  'expects what nobody does': `${EXPECT}: 200-ok\r\nContent-Length: 5\r\n\r\n["b"]`,
+  'declares an oversized body': `${EXPECT}: 100-continue\r\nContent-Length: 999999999\r\n\r\n`,
+  'has Expect: 100-continue': `${EXPECT}: 100-continue\r\nContent-Length: 5\r\n\r\n`,
+  'has an unsupported Expect header': `${EXPECT}: 200-ok\r\nContent-Length: 5\r\n\r\n["b"]`,
 };
 
 for (const [what, second] of Object.entries(SECOND)) {
@@ -247,7 +247,7 @@ test('PlainConnections closes a connection after the idle timeout', async () => 
   await client.closed();
 });
 
-test('PlainConnections sends a large answer whole, and another one after it', async () => {
+test('PlainConnections sends two large responses in a row completely', async () => {
   await using setup = await setUp();
   const row = `["${'x'.repeat(2_000_000)}"]`;
   setup.database.onData = () => Promise.resolve(replyOf(`{"values":[${row}]}`));

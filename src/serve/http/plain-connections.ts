@@ -1,7 +1,8 @@
 /**
- * The fast path: serves plain requests (`plain-head.ts`) directly from their sockets, in order. Any
- * other request permanently hands the connection and its unprocessed bytes to Node's HTTP server,
- * so this code never responds to a request that it does not fully understand.
+ * The fast path. It reads simple ("plain") requests directly from their sockets and serves them in
+ * order; see `plain-head.ts` for the definition. When any other request arrives, the connection and
+ * its unprocessed bytes go to Node's HTTP server for good. So this code never responds to a request
+ * that it does not fully understand.
  */
 
 import type { Socket } from 'node:net';
@@ -18,7 +19,7 @@ export interface PlainConnectionsOptions {
   readonly limits: HttpLimits;
   readonly turns: Turns;
   readonly budget: BodyBudget;
-  /** Returns whether the fast path should handle the request with this head. */
+  /** Decides from the request line and headers whether the fast path handles a request. */
   readonly takes: (head: PlainHead) => boolean;
   readonly handle: (exchange: Exchange) => void;
   /** Hands the connection to Node's HTTP server, which has not read from it yet. */

@@ -1,8 +1,8 @@
 /**
- * Parses the head of a *plain* request: one simple enough to serve without Node's HTTP server,
- * which dominates the cost of a small request (113k/s without it, 76k/s with it). This parser never
- * rejects a request. It only reports that a request is not plain, and Node's server then parses it
- * from the first byte.
+ * Parses the head (request line and headers) of a *plain* request, meaning one that is simple
+ * enough to serve without Node's HTTP server. Bypassing that server raises the throughput of small
+ * requests from 76,000 to 113,000 per second. This parser never rejects a request. It only reports
+ * that a request is not plain, and Node's server then parses it from the first byte.
  *
  * A plain request follows RFC 9112 strictly: HTTP/1.1, CRLF line endings, header names that are
  * tokens, one Host, a numeric Content-Length exactly when there is a body, and no header that
@@ -13,7 +13,7 @@ import type { TraceFields } from '../../trace/tracer.ts';
 import type { Sender } from '../gate.ts';
 import { parseTarget, type Target } from './exchange.ts';
 
-/** The head of a plain request, and where its body is. */
+/** The parsed request line and headers of a fast-path request, and the position of its body. */
 export interface PlainHead {
   readonly method: 'GET' | 'POST';
   readonly target: Target;
@@ -26,7 +26,7 @@ export interface PlainHead {
   /** The `Idempotency-Key` header, or null if absent. */
   readonly key: string | null;
   readonly trace: TraceFields | null;
-  /** Bytes of the head, the empty line included. */
+  /** Size of the request line and headers, including the empty line that ends them. */
   readonly headBytes: number;
   readonly bodyBytes: number;
 }
@@ -68,7 +68,10 @@ const REMEMBERED_LENGTH_MAX = 512;
 
 const remembered = new Map<string, Fields>();
 
-/** Parses the head at the start of `bytes`. Returns null if it is incomplete or not plain. */
+/**
+ * Parses the request line and headers at the start of `bytes`. Returns null if they are incomplete,
+ * or if the request is not simple enough for the fast path.
+ */
 export function parsePlainHead(bytes: Buffer, headBytesMax: number): PlainHead | null {
   const end = bytes.indexOf(END);
   if (end < 0 || end + END.length > headBytesMax) return null;

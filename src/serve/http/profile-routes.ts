@@ -16,7 +16,10 @@ const contentType = 'application/json';
 const SECONDS = 30;
 const SECONDS_MAX = 60;
 
-/** `/debug/pprof`: rqlite's paths, with the formats of V8. One profile is taken at a time. */
+/**
+ * `/debug/pprof`: CPU profiles and heap snapshots. The paths are the same as in rqlite, but the
+ * files are in V8's formats. Only one profile can be taken at a time.
+ */
 export function profileRoutes(answers: Answers): Readonly<Record<string, Route>> {
   let isBusy = false;
   const alone = (take: Handler): Handler => {

@@ -33,7 +33,7 @@ export interface HeadFields {
   readonly index?: number;
   readonly noSniff?: boolean;
   readonly retryAfterSeconds?: number;
-  /** Further headers: names and values in turn. */
+  /** Additional headers, as a flat list of alternating names and values. */
   readonly more?: readonly string[];
 }
 
@@ -112,8 +112,9 @@ export class Answers {
   }
 
   /**
-   * Accounts for a response that is sent elsewhere, such as over a WebSocket, until the returned
-   * function is called. `end` must close that connection.
+   * Counts `bytes` against the memory limit for unread responses. This is for responses that this
+   * class does not write, such as WebSocket messages. Call the returned function once the response
+   * has been sent. If memory runs out before that, `end` is called and must close the connection.
    */
   count(bytes: number, end: () => void): () => void {
     let left = (): void => undefined;
@@ -281,7 +282,7 @@ export class Answers {
     if (fields.retryAfterSeconds !== undefined) {
       head.push('Retry-After', String(fields.retryAfterSeconds));
     }
-    // RFC 9110 8.6: a 204 has no length.
+    // A 204 response must not have a Content-Length header (RFC 9110 8.6).
     if (status !== 204 && 'contentLength' in fields)
       head.push('Content-Length', String(fields.contentLength));
     if (this.#closing) response.shouldKeepAlive = false;

@@ -1,4 +1,4 @@
-/** A result of a write in rqlite's JSON. */
+/** The result of one write statement, in rqlite's JSON format. */
 export interface WriteResult {
   readonly last_insert_id?: number;
   readonly rows_affected?: number;

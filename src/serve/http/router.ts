@@ -62,7 +62,8 @@ export class Router {
     const { target, namespace } = namespaceOf(exchange);
     const route = this.find(decodePath(target.path));
     const { response } = exchange;
-    // The gate can refuse a request before its parameters are parsed.
+    // Look for `no_challenge` in the raw query string, because authentication can fail before the
+    // parameters are parsed.
     if (/(?:^|&)no_challenge(?:[=&]|$)/.test(target.query)) response.omitsChallenge = true;
     const go = (access: Access): void => {
       this.#admit(exchange, { access, route, target, namespace, since });
@@ -164,7 +165,10 @@ export class Router {
   }
 }
 
-/** Extracts the database name from a `/dev/NAME` path prefix, which libSQL's clients need. */
+/**
+ * Extracts the database name from a `/dev/NAME` path prefix, and removes the prefix from the path.
+ * libSQL's clients select a database this way.
+ */
 export function namespaceOf({ target, namespace }: Pick<Exchange, 'target' | 'namespace'>): {
   readonly target: Target;
   readonly namespace: string;

@@ -7,13 +7,14 @@ import { StatementSplitter } from '../../sql/splitter.ts';
 import type { WriteResult } from './results.ts';
 
 /**
- * The result format. It avoids rqlite's behavior of repeating the previous row count for a
- * statement that changes nothing.
+ * The result format for scripts. rqlite's format is not used, because there a statement that
+ * changes nothing repeats the row count of the previous statement.
  */
 const FORMAT = formatToNumber({ ...PLAIN_FORMAT, protocol: 'typed' });
 
-/** Limits for one batch. A script is read and executed batch by batch. */
+/** Maximum number of statements in a batch. A script is read and executed batch by batch. */
 const STATEMENTS_MAX = 2000;
+/** A batch is executed once its SQL text reaches this length. */
 const CHARACTERS_MAX = 1_048_576;
 
 /** Statements to skip: `runScript` controls the transaction and foreign key checks itself. */

@@ -30,7 +30,7 @@ function meaning(source: string): Value {
   return BigInt.asIntN(64, integer) === integer ? integer : Number(source);
 }
 
-test('parseStatements() keeps int64 exact and everything else REAL', () => {
+test('parseStatements() keeps 64-bit integers exact and converts other numbers to REAL', () => {
   const digits = fc.bigInt({ min: 0n, max: 10n ** 20n }).map(String);
   const fraction = fc.oneof(
     fc.constantFrom(
@@ -74,7 +74,7 @@ test('parseStatements() tells REAL from INTEGER where a fraction rounds to a who
   assert.deepEqual(values('9007199254740992.5'), [9007199254740992]);
 });
 
-test('parseStatements() is not misled by numbers inside texts', () => {
+test('parseStatements() is not misled by numbers inside strings', () => {
   assert.deepEqual(values(String.raw`"1.0,","\"[2e5]",3`), ['1.0,', '"[2e5]', 3n]);
 });
 

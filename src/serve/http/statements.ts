@@ -25,7 +25,10 @@ const MAYBE_REAL = new RegExp(
   ].join('|'),
 );
 
-/** Thrown internally to parse the body again with `markNumbers`, which preserves number text. */
+/**
+ * Thrown when `JSON.parse` may have altered a number. `parseStatements` catches it and parses the
+ * request again with `markNumbers`, which preserves the original digits.
+ */
 const NEEDS_SOURCE = new Error('The source text of a number is needed');
 
 /**
@@ -87,7 +90,7 @@ function toStatement(element: unknown): Statement {
     if (typeof item === 'object' && item !== null && !Array.isArray(item)) {
       named ??= [];
       for (const [name, value] of Object.entries(item)) {
-        // Marking turned a numeric key, as in the invalid `{1.5:2}`, into a valid string key.
+        // `{1.5:2}` is invalid JSON, but it parsed because `markNumbers` put the key in quotes.
         if (sourceOf(name) !== null) throw refusal('invalid JSON body');
         named.push([name, toValue(value)]);
       }

@@ -13,13 +13,13 @@ export interface StatusSources {
   readonly database: DatabaseStatus;
   readonly nodes: readonly NodeView[];
   readonly ready: boolean;
-  /** The product's own version. */
+  /** The version of quorlite, as opposed to the rqlite API version. */
   readonly version: string;
   /** Where the HTTP server listens. */
   readonly address: string;
   /** Returns additional top-level sections, supplied by other components of the node. */
   readonly sections: () => Document;
-  /** Null if the server does not use TLS. */
+  /** The server's TLS settings, or null if it does not use TLS. */
   readonly tls: Pick<TlsAcceptor, 'files' | 'verifiesClients'> | null;
   /** Whether clients must authenticate. */
   readonly asksUsers: boolean;
@@ -70,7 +70,7 @@ export function statusDocument(sources: StatusSources): Document {
     },
     store: storeDocument(sources),
     ...sources.sections(),
-    // rqlite lists its loaded extensions here. The equivalent is user-defined functions.
+    // rqlite lists its loaded SQLite extensions here. quorlite lists user-defined functions.
     ...(functions.length === 0 ? {} : { extensions: { names: functions } }),
     quorlite: {
       version,
@@ -154,7 +154,7 @@ function raftDocument(database: DatabaseStatus): Document {
   };
 }
 
-/** Returns hashicorp/raft's name for the role. It reports learners as followers. */
+/** Returns the node's role as rqlite's Raft library names it. A learner counts as a follower. */
 function stateOf({ role }: DatabaseStatus): string {
   const name = role === 'learner' ? 'follower' : role;
   return name.charAt(0).toUpperCase() + name.slice(1);

@@ -18,7 +18,10 @@ export function tracedRoutes(routes: Routes): Routes {
   return Object.fromEntries(traced) as Routes;
 }
 
-/** https://opentelemetry.io/docs/specs/semconv/http/http-spans */
+/**
+ * Wraps `handler` to record a span for each request. The attributes follow
+ * https://opentelemetry.io/docs/specs/semconv/http/http-spans
+ */
 function tracedHandler(handler: Handler, path: string, tracer: Tracer): Handler {
   return async (exchange) => {
     const { method, target, trace, response } = exchange;

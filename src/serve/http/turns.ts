@@ -16,7 +16,10 @@ interface Underway {
   readonly complete: boolean;
 }
 
-/** Placeholder for a fully received fast-path or WebSocket request. */
+/**
+ * Represents a fully received request that did not pass through Node's HTTP parser, because it came
+ * over the fast path or a WebSocket.
+ */
 const ELSEWHERE: Underway = { complete: true };
 
 /** Placeholder for a fast-path request whose body is still arriving. */
@@ -35,9 +38,9 @@ interface Connection {
 }
 
 /**
- * Runs the requests of each connection sequentially, like Go's server. A pipelined SELECT must see
- * the preceding INSERT, and RFC 9112 9.3.2 allows parallel processing only for safe methods. Node
- * itself orders only the responses.
+ * Runs the requests of each connection one after another, as rqlite does. A pipelined SELECT must
+ * see the preceding INSERT, and RFC 9112 9.3.2 allows parallel processing only for safe methods. By
+ * itself, Node would run pipelined requests concurrently and only send the responses in order.
  */
 export class Turns {
   /** Open connections, ordered from least to most recently used. */
@@ -111,7 +114,8 @@ export class Turns {
       if (current?.complete === false) socket ??= other;
     }
     if (socket === undefined) return false;
-    // Free the slot now, because the `close` event fires later.
+    // Stop counting the connection now. Its `close` event fires too late for the caller, which is
+    // about to accept a new connection.
     this.#connections.delete(socket);
     socket.destroy();
     return true;
@@ -172,8 +176,9 @@ export class Turns {
   }
 
   /**
-   * Closes the connection after responding to all fully received requests. Returns false if there
-   * are none; the caller can then report the parse error immediately.
+   * Called after an HTTP parse error. Arranges to close the connection once all fully received
+   * requests have been answered. Returns false if there are no such requests, in which case the
+   * caller can report the error immediately.
    */
   breakAfterAnswers(socket: Socket): boolean {
     const connection = this.#connections.get(socket);

@@ -7,7 +7,7 @@ export const SLOW_READER_MS = 60_000;
 /** Extra time for a client to start reading. */
 const GRACE_MS = 1_000;
 
-/** The response members needed to track and disconnect a slow client. */
+/** The parts of a response object that are needed to track and disconnect a slow client. */
 type TrackedResponse = Pick<AnswerPort, 'closed' | 'destroy' | 'once' | 'setTimeout'>;
 
 interface Untaken {
@@ -45,8 +45,9 @@ export class UntakenAnswers {
   }
 
   /**
-   * Tracks a response until it is sent or its connection closes. The request has already run, so
-   * its response is never rejected: if memory is short, the oldest responses are dropped instead.
+   * Tracks a response until it is sent or its connection closes. The new response is never
+   * rejected, because its request has already run. If memory is short, the clients with the oldest
+   * unread responses are disconnected instead.
    */
   add(response: TrackedResponse, bytes: number): void {
     // The client has already disconnected, so no `close` event would release the memory.
@@ -65,7 +66,7 @@ export class UntakenAnswers {
     response.once('close', () => {
       this.#remove(untaken);
     });
-    // Without progress for this long the connection is closed (the socket's default is never).
+    // Close the connection if the client stops reading. By default, a socket never times out.
     response.setTimeout(SLOW_READER_MS);
   }
 

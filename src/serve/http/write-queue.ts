@@ -15,14 +15,15 @@ import { errorsIn, resultsIn } from './results.ts';
 export interface WriteQueueOptions {
   /** Maximum number of queued requests. */
   readonly capacity: number;
-  /** Maximum requests per batch. A smaller batch is written after `timeoutMs`. */
+  /** Maximum number of requests in a batch. */
   readonly batchSize: number;
+  /** How long to wait for more requests before writing a batch that is not full. */
   readonly timeoutMs: number;
   /** Whether each batch runs as one transaction. */
   readonly transaction: boolean;
 }
 
-/** The same defaults as rqlite's. */
+/** The default options of a write queue. They match rqlite's. */
 export const DEFAULT_WRITE_QUEUE: WriteQueueOptions = {
   capacity: 1024,
   batchSize: 128,
@@ -41,8 +42,9 @@ export interface WriteQueueStatus {
 
 const FORMAT = formatToNumber(PLAIN_FORMAT);
 
-/** How long one attempt may take, and the pause before the next one. */
+/** Time limit for one attempt to write a batch. */
 const ATTEMPT_MS = 30_000;
+/** The pause before a failed batch is retried. */
 const RETRY_MS = 1000;
 
 /** Maximum total size of the requests in one queue. */
@@ -132,7 +134,7 @@ export class WriteQueue {
     return { sequenceNumber, written: promise };
   }
 
-  /** Flushes the queue. No new attempt starts after `graceMs`. */
+  /** Writes the remaining requests. After `graceMs`, no further batch or retry is started. */
   async close(graceMs: number): Promise<void> {
     this.#write();
     const grace = setTimeout(() => (this.#isClosing = true), graceMs);
@@ -215,7 +217,8 @@ export class WriteQueue {
 
   #done(batch: readonly Queued[], errors: readonly (string | null)[]): void {
     const failures = errors.filter((error) => error !== null);
-    // Log the reason: the clients may be gone, and `/status` must not reveal table names.
+    // The reason is reported in the log, because clients usually do not wait for the result.
+    // `/status` shows only a count, because an error message could reveal table names.
     if (failures.length > 0)
       this.#logger.warn?.('Queued statements failed', {
         count: failures.length,

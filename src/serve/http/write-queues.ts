@@ -29,7 +29,8 @@ export class WriteQueues {
     const place = name === 'main' ? MAIN : name;
     const key = rights === undefined ? place : `${place} ${JSON.stringify(rights)}`;
     const known = this.#queues.get(key);
-    // The name may now refer to a different database, which needs a new queue.
+    // Reuse the queue only if `name` still refers to the same database. It may have been dropped
+    // and created again.
     if (known?.database === database) return known;
     const options = this.#options;
     const queue = new WriteQueue({ database, options, rights, logger: this.#logger });
@@ -46,7 +47,7 @@ export class WriteQueues {
       const [name = ''] = key.split(' ', 1);
       const others = databases.get(name) ?? { sequence_number: 0, waiting: 0, errors: 0 };
       databases.set(name, {
-        // rqlite reports a JSON number here. The conversion loses precision.
+        // Use a JSON number to match rqlite, although converting the bigint loses precision.
         sequence_number: Math.max(others.sequence_number, Number(status.sequenceNumber)),
         waiting: others.waiting + status.waiting,
         errors: others.errors + status.errors,
@@ -56,7 +57,7 @@ export class WriteQueues {
     return { [MAIN]: common, ...Object.fromEntries(entries) };
   }
 
-  /** Flushes all queues. No new attempt starts after `graceMs`. */
+  /** Writes the remaining requests of all queues. After `graceMs`, no batch or retry is started. */
   async close(graceMs: number): Promise<void> {
     await Promise.all([...this.#queues.values()].map((queue) => queue.close(graceMs)));
   }
