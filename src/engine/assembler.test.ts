@@ -21,7 +21,7 @@ test('assembleAdapter() passes 64-bit integers to callbacks as doubles', () => {
   assert.deepEqual(calls, [[1, -2, 3, -(2 ** 40)]]);
 });
 
-test('assembleAdapter() lets C functions be called with doubles and answer with them', () => {
+test('assembleAdapter() converts doubles to and from the 64-bit integers of C functions', () => {
   const { calls, outer } = adapt('ijd:j', 'exports', 2n ** 53n);
   assert.equal(outer(1, 2 ** 33, 0.5), 2 ** 53);
   assert.deepEqual(calls, [[1, 2n ** 33n, 0.5]]);

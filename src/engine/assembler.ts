@@ -61,7 +61,10 @@ export function assembleAdapter(
   );
 }
 
-/** The code of a function that calls the imported function `index` with its own parameters. */
+/**
+ * Returns the bytecode of a wrapper that forwards its arguments to the imported function number
+ * `index`, and converts between 64-bit integers and doubles.
+ */
 function passOn(signature: string, index: number, doubles: 'imports' | 'exports'): number[] {
   const [inward, outward] =
     doubles === 'imports' ? [F64_FROM_I64, I64_FROM_F64] : [I64_FROM_F64, F64_FROM_I64];

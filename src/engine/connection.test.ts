@@ -43,7 +43,7 @@ test('prepare() starts at any offset, and can alternate between texts', () => {
   assert.equal(sqlAt(one, 9), 'SELECT 2;');
 });
 
-test('prepare() reads a long script once', () => {
+test('prepare() copies a long script to the heap only once', () => {
   const connection = openEmpty();
   const script = 'SELECT 1;'.repeat(50_000);
   let count = 0;
@@ -85,7 +85,7 @@ test('a connection counts changed rows', () => {
   assert.equal(connection.lastInsertRowid, 9_007_199_254_740_993n);
 });
 
-test('inTransaction is false again when an error rolled back', () => {
+test('inTransaction is false after an error has rolled the transaction back', () => {
   const connection = openEmpty();
   connection.exec('CREATE TABLE t (a UNIQUE ON CONFLICT ROLLBACK)');
   assert.equal(connection.inTransaction, false);
@@ -95,7 +95,7 @@ test('inTransaction is false again when an error rolled back', () => {
   assert.equal(connection.inTransaction, false);
 });
 
-test('setLimit() sets a limit and returns the one before', () => {
+test('setLimit() sets a limit and returns its previous value', () => {
   const connection = openEmpty();
   const LENGTH = 0;
   const before = connection.setLimit(LENGTH, 1000);

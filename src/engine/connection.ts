@@ -5,9 +5,9 @@ import { SourceText } from './source-text.ts';
 import { Statement } from './statement.ts';
 
 /**
- * Offsets and masks of flags in `struct sqlite3`. They are set directly, because their C API is
- * either missing or invalidates all statements. The offsets are valid only for the one SQLite build
- * that the class `Sqlite` accepts.
+ * Byte offsets and bit masks of flags in SQLite's `struct sqlite3`. We write these flags directly
+ * to memory, because the C function for each one is either unavailable or would invalidate all
+ * prepared statements. The offsets are valid only for the supported SQLite build.
  */
 const OPTION = {
   /** SQLITE_DBCONFIG_DQS_DML: allows double-quoted string literals. */
@@ -23,7 +23,7 @@ const OPTION = {
 
 /** The result of preparing one statement of an SQL text. */
 export interface Prepared {
-  /** Null if the text contained only white space and comments. */
+  /** The prepared statement, or null if the text contained only white space and comments. */
   readonly statement: Statement | null;
   /** Offset in the text where the next statement starts. */
   readonly end: number;
@@ -37,7 +37,7 @@ export class Connection {
   readonly #statements = new Set<Statement>();
   #db: number;
 
-  /** Takes ownership of the `sqlite3` at the address `db`. */
+  /** Takes ownership of a SQLite connection handle. `db` is the heap address of the handle. */
   constructor(instance: Instance, hooks: Hooks, db: number) {
     this.#instance = instance;
     this.#hooks = hooks;
@@ -75,7 +75,7 @@ export class Connection {
     return { statement, end };
   }
 
-  /** Runs every statement of the trusted internal `sql`, and discards result rows. */
+  /** Runs all statements in `sql`, and discards their rows. Use it only for trusted SQL. */
   exec(sql: string): void {
     for (let at = 0; at < sql.length;) {
       const { statement, end } = this.prepare(sql, at);
@@ -101,7 +101,7 @@ export class Connection {
     return this.#instance.c.sqlite3_get_autocommit(this.#open()) === 0;
   }
 
-  /** Rows that the latest INSERT, UPDATE or DELETE changed itself; triggers do not count. */
+  /** Number of rows changed by the latest INSERT, UPDATE or DELETE, not counting triggers. */
   get changes(): number {
     return this.#instance.c.changes(this.#open());
   }
@@ -129,9 +129,12 @@ export class Connection {
   }
 
   /**
-   * Calls `ask` about every `steps` steps of SQLite's virtual machine; true, or an exception, ends
-   * the statement with SQLITE_INTERRUPT. Another thread can interrupt through shared memory that
-   * `ask` reads. One step can be long: `zeroblob` and `replace` of huge values, for example.
+   * Sets a progress handler, which SQLite calls about once per `steps` bytecode instructions. If
+   * `ask` returns true or throws, the statement fails with SQLITE_INTERRUPT. To let another thread
+   * interrupt the statement, make `ask` read a flag in shared memory.
+   *
+   * A single instruction cannot be interrupted and may take long, such as `replace` on a huge
+   * value.
    */
   setProgress(steps: number, ask: (() => boolean) | null): void {
     this.#hooks.setProgress(this.#open(), steps, ask);
@@ -146,7 +149,7 @@ export class Connection {
     this.#hooks.setChangeListener(this.#open(), listener);
   }
 
-  /** Bytes of SQLite's stack in use. An authorizer can use this to limit nesting. */
+  /** Bytes of SQLite's C stack in use. An authorizer can check it to reject deeply nested SQL. */
   get stackBytes(): number {
     return this.#instance.stackBytes;
   }
@@ -165,8 +168,9 @@ export class Connection {
   }
 
   /**
-   * Whether newly prepared statements evaluate views separately, so that their conditions see only
-   * rows that the view returns. This is slower, because those conditions cannot use an index.
+   * Whether newly prepared statements evaluate each view separately from the query that uses it.
+   * The query's conditions then never run on rows that the view filters out. This is slower,
+   * because those conditions cannot use an index.
    */
   set keepsViewsApart(isWanted: boolean) {
     this.#setOption('viewsApart', isWanted);

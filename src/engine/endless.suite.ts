@@ -5,7 +5,10 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { openEmpty, select } from './database.suite.ts';
 import { SqliteError } from './errors.ts';
 
-/** The thread's startup data. `signals` has two flags: "running" and "must stop". */
+/**
+ * The thread's startup data. The thread sets `signals[0]` once its statement is running, and the
+ * test sets `signals[1]` to interrupt the statement.
+ */
 export interface EndlessWork {
   readonly module: WebAssembly.Module;
   readonly signals: Int32Array;

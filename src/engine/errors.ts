@@ -32,7 +32,7 @@ export class SqliteError extends Error {
     this.code = code;
   }
 
-  /** The class of the error, 19 (SQLITE_CONSTRAINT) for example. */
+  /** The primary result code, 19 (SQLITE_CONSTRAINT) for example. */
   get primary(): number {
     return this.code & 0xff;
   }

@@ -6,8 +6,9 @@
 import './webassembly.ts';
 
 /**
- * The memory of one SQLite instance. Any call into SQLite may grow it, which detaches older views
- * so that writes to them are lost. Read `bytes` again in every method and after every such call.
+ * The WebAssembly memory of one SQLite instance. Any call into SQLite may grow the memory. That
+ * detaches existing typed arrays over it, and writes to them are silently lost. Therefore do not
+ * keep `bytes` in a variable across a call into SQLite.
  */
 export interface Heap {
   readonly bytes: Uint8Array;
@@ -19,7 +20,10 @@ export const LOCK = { none: 0, shared: 1, reserved: 2, pending: 3, exclusive: 4 
 
 /** An open file. Positions and lengths are bytes; `to` and `from` are addresses in the heap. */
 export interface VirtualFile {
-  /** Copies to the heap and returns the number of bytes read. SQLite gets zeros for the rest. */
+  /**
+   * Copies file content to the heap, and returns the number of bytes copied. If that is less than
+   * `length`, the caller fills the remainder with zeros.
+   */
   read(to: number, length: number, offset: number): number;
   write(from: number, length: number, offset: number): void;
   truncate(size: number): void;
@@ -40,8 +44,8 @@ export interface FileSystem {
   /** Returns null on failure (SQLITE_CANTOPEN). `name` is null for a temporary file. */
   open(name: string | null, heap: Heap): VirtualFile | null;
   /**
-   * Checks whether a file exists; SQLite looks for journal files before each read. If there never
-   * are any, set this to null, which is faster.
+   * Checks whether a file exists. SQLite calls it before each read transaction to look for journal
+   * files. A file system that never has journal files can set it to null, which is faster.
    */
   readonly exists: ((name: string) => boolean) | null;
   remove(name: string): void;

@@ -54,7 +54,7 @@ export function giveResult(instance: Instance, context: number, value: Value): v
   }
 }
 
-/** Ends the statement with the code and the message of `error`. */
+/** Makes the current SQL function call fail with the code and message of `error`. */
 export function giveError(instance: Instance, context: number, error: SqliteError): void {
   const { c } = instance;
   const message = Buffer.from(error.message);
@@ -64,7 +64,10 @@ export function giveError(instance: Instance, context: number, error: SqliteErro
   c.free(address);
 }
 
-/** Copies bytes to the heap; release with `c.free`. Never returns 0, which would mean NULL. */
+/**
+ * Copies `bytes` to the heap and returns their address, to be released with `c.free`. Even an empty
+ * array gets a nonzero address, because SQLite treats a null pointer as SQL NULL.
+ */
 function place(instance: Instance, bytes: Uint8Array): number {
   const address = instance.allocate(Math.max(1, bytes.length));
   instance.heap.bytes.set(bytes, address);

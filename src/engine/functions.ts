@@ -9,7 +9,10 @@ export interface Functions extends Int64Functions {
   free(address: number): void;
   sqlite3_malloc(bytes: number): number;
   sqlite3_initialize(): number;
-  /** Returns the C stack pointer. The stack grows down, and overflows into the module's data. */
+  /**
+   * Returns the C stack pointer. The stack grows downward. Nothing detects an overflow, which would
+   * overwrite SQLite's static data.
+   */
   emscripten_stack_get_current(): number;
   sqlite3_randomness(bytes: number, into: number): void;
   sqlite3_sourceid(): number;
@@ -92,7 +95,7 @@ export interface Functions extends Int64Functions {
   sqlite3_set_last_insert_rowid(db: number, rowid: bigint): void;
 }
 
-/** Stores at `result` the address of a column value of the row being changed. */
+/** Looks up a column of the row being changed, and writes a pointer to its value to `result`. */
 export type GetChanged = (db: number, column: number, result: number) => number;
 
 /** If `release` is 0 (SQLITE_STATIC), the caller must keep the bytes valid until the next reset. */
@@ -104,14 +107,14 @@ type BindParameters = [
   release: 0,
 ];
 
-/** `place` is the value that `sqlite3_user_data` returns. */
+/** Parameters of `sqlite3_create_function_v2`. `userData` is passed back on each call. */
 type FunctionParameters = [
-  ...[db: number, name: number, arity: number, flags: number, place: number],
+  ...[db: number, name: number, arity: number, flags: number, userData: number],
   ...[call: number, step: 0, end: 0, destroy: 0],
 ];
 
 type WindowFunctionParameters = [
-  ...[db: number, name: number, arity: number, flags: number, place: number],
+  ...[db: number, name: number, arity: number, flags: number, userData: number],
   ...[step: number, end: number, value: number, inverse: number, destroy: 0],
 ];
 
@@ -130,7 +133,7 @@ const INT64_FUNCTIONS = {
 
 let adapter: WebAssembly.Module | undefined;
 
-/** The functions of one instance of SQLite. */
+/** Returns the C functions that an instance of SQLite's WebAssembly module exports. */
 export function functionsOf({ exports }: WebAssembly.Instance): Functions {
   const entries = Object.entries(INT64_FUNCTIONS);
   adapter ??= assembleAdapter(

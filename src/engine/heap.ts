@@ -10,7 +10,7 @@ const LIMIT_BYTES = 2 ** 31;
 /** The heap grows by a quarter at a time, but by at most this many bytes. */
 const GROWTH_MAX = 64 * 1024 * 1024;
 
-/** The memory of one SQLite instance, with views of it that are renewed whenever it grows. */
+/** The memory of one SQLite instance. Its typed array views are recreated whenever it grows. */
 export class GrowingHeap implements Heap {
   readonly memory: WebAssembly.Memory;
   bytes: Uint8Array<ArrayBuffer> = new Uint8Array();
@@ -44,7 +44,7 @@ export class GrowingHeap implements Heap {
     return true;
   }
 
-  /** The int32 or address at `address`. */
+  /** Reads the 32-bit integer or pointer that is stored at `address`. */
   word(address: number): number {
     return this.int32[address >> 2] ?? 0;
   }

@@ -36,7 +36,7 @@ test('setAuthorizer() allows or denies the actions of statements', () => {
   assert.deepEqual(select(connection, 'SELECT b FROM t'), [[2n]]);
 });
 
-test('setAuthorizer() of one connection is not asked about another', () => {
+test('setAuthorizer() affects only its own connection', () => {
   const sqlite = startSqlite();
   const [one, other] = ['one', 'other'].map((name) => sqlite.open(name, { readOnly: false }));
   one?.setAuthorizer(() => 1);
@@ -46,7 +46,7 @@ test('setAuthorizer() of one connection is not asked about another', () => {
   assert.ok(other?.prepare('SELECT 1').statement);
 });
 
-test('an authorizer that throws denies, and the error has the cause', () => {
+test('an exception in an authorizer denies the action, and becomes the cause of the error', () => {
   const sqlite = startSqlite();
   const connection = sqlite.open('test.db', { readOnly: false });
   const cause = new Error('unexpected');

@@ -20,10 +20,13 @@ export type ChangeListener = (change: RowChange) => void;
 
 const SIGNATURES = { authorize: 'iiiiii:i', progress: 'i:i', change: 'iiiiiJJ:' } as const;
 
-/** Returned when a hook throws: SQLITE_DENY for the authorizer, "interrupt" for progress. */
+/**
+ * The value that SQLite receives if a hook throws. From an authorizer it means SQLITE_DENY, and
+ * from a progress handler it interrupts the statement.
+ */
 const REFUSE = 1;
 
-/** The callbacks that connections of one instance have set. */
+/** The authorizers, progress handlers and change listeners of one SQLite instance's connections. */
 export class Hooks {
   readonly #instance: Instance;
   readonly #pointers: Record<keyof typeof SIGNATURES, number>;

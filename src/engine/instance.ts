@@ -12,14 +12,14 @@ export class Instance {
   readonly heap: GrowingHeap;
   /** SQLite's C functions. After a crash they throw, except those that release resources. */
   c: Functions;
-  /** Whether `value-layout.ts` matches this build. */
+  /** Whether row values can be read directly from the heap, as `value-layout.ts` describes. */
   valuesAreReadable = false;
   /** Scratch space for two output pointers of a C function. */
   readonly results: number;
   readonly #table: WebAssembly.Table;
   readonly #stackStart: number;
   #failure: Error | null = null;
-  /** The first error that a callback threw since the last `run`. */
+  /** The first error that a callback has thrown since the latest call of `run()` began. */
   #thrown: Error | null = null;
   #crashed = false;
   readonly #afterCrash = functionsAfterCrash(() => this.#failure);
@@ -55,8 +55,8 @@ export class Instance {
   }
 
   /**
-   * Calls a C function that may run arbitrary SQL. An exception from it counts as a crash:
-   * V8's stack overflowed, or there is a bug.
+   * Calls a C function that may run arbitrary SQL. C code reports errors with result codes, so an
+   * exception means a V8 stack overflow or a bug. The instance is then marked as crashed.
    *
    *     instance.run(instance.c.sqlite3_step, statement)
    */
@@ -69,7 +69,8 @@ export class Instance {
       return call(...parameters);
     } catch (cause) {
       if (this.#crashed) throw cause;
-      // Set these first: after a stack overflow, creating the error may fail too.
+      // Record the crash before creating the error object. After a stack overflow, creating it may
+      // overflow the stack again.
       this.#crashed = true;
       this.c = this.#afterCrash;
       const error = new SqliteError(RESULT.internal, `SQLite crashed: ${String(cause)}`, { cause });
@@ -147,13 +148,13 @@ function adapterOf(signatures: Signatures): WebAssembly.Module {
 }
 
 /** Functions that release resources become no-ops after a crash, so that callers can clean up. */
-const GIVES_BACK = /free|finalize|close|reset|clear_bindings/;
+const CLEANUP_FUNCTIONS = /free|finalize|close|reset|clear_bindings/;
 
 function functionsAfterCrash(getCrash: () => Error | null): Functions {
   const fail = (): never => {
     throw getCrash() ?? new SqliteError(RESULT.internal, 'SQLite crashed');
   };
   return new Proxy({} as Functions, {
-    get: (_, name) => (GIVES_BACK.test(String(name)) ? () => RESULT.ok : fail),
+    get: (_, name) => (CLEANUP_FUNCTIONS.test(String(name)) ? () => RESULT.ok : fail),
   });
 }

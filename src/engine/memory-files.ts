@@ -52,7 +52,7 @@ class Content {
   }
 }
 
-/** One connection's handle. It locks nothing: one connection at a time may write to a file. */
+/** An open in-memory file. It has no locking, so callers must avoid concurrent writers. */
 class MemoryFile implements VirtualFile {
   readonly #content: Content;
   readonly #heap: Heap;
@@ -91,7 +91,7 @@ class MemoryFile implements VirtualFile {
     return null;
   }
 
-  // Nothing to do: memory is neither synced nor shared.
+  // An in-memory file has nothing to sync, unlock or release.
   sync(): void {}
   unlock(): void {}
   committed(): void {}

@@ -13,8 +13,8 @@ export const SOURCE_ID =
 let compiled: WebAssembly.Module | undefined;
 
 /**
- * SQLite's official WebAssembly build, compiled once per process: post it to the other threads, so
- * that they need not compile it again.
+ * Returns SQLite's official WebAssembly build, which is compiled on the first call. Post the result
+ * to worker threads, so that they do not have to compile it again.
  */
 export function loadModule(): WebAssembly.Module {
   compiled ??= new WebAssembly.Module(

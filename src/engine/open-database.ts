@@ -21,14 +21,15 @@ const CONFIG_DOUBLE_QUOTED_IN_QUERIES = 1013;
 const CONFIG_DOUBLE_QUOTED_IN_SCHEMA = 1014;
 const CONFIG_TRUSTED_SCHEMA = 1017;
 
-/**
- * SQLITE_LIMIT_LIKE_PATTERN_LENGTH. LIKE and GLOB recurse for every wildcard, and 12,000 characters
- * of `%a%a` would fill V8's stack and crash SQLite. SQLite's own limit is 50,000.
- */
+/** The numeric code of SQLITE_LIMIT_LIKE_PATTERN_LENGTH. */
 const LIMIT_PATTERN = 8;
+/**
+ * Maximum length of a LIKE or GLOB pattern. SQLite recurses once per wildcard, and a pattern of
+ * 12,000 characters can overflow V8's stack. SQLite's default of 50,000 is therefore too high.
+ */
 const PATTERN_BYTES_MAX = 4096;
 
-/** Opens a database and returns the address of its `sqlite3`. */
+/** Opens a database and returns the heap address of the connection handle. */
 export function openDatabase(instance: Instance, name: string, options: OpenOptions): number {
   const { c, heap, results } = instance;
   const text = instance.allocateText(name);

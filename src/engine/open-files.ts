@@ -28,8 +28,9 @@ export const FILE_BYTES = 8;
 const SECTOR_BYTES = 4096;
 
 /**
- * SQLITE_IOCAP_POWERSAFE_OVERWRITE and SUBPAGE_READ: SQLite does not widen its writes to sectors,
- * and reads long values directly, bypassing its page cache.
+ * The flags SQLITE_IOCAP_POWERSAFE_OVERWRITE and SQLITE_IOCAP_SUBPAGE_READ. With the first, SQLite
+ * does not pad writes to whole sectors. With the second, it reads long values directly from the
+ * file, bypassing its page cache.
  */
 const DEVICE_CHARACTERISTICS = 0x1000 | 0x8000;
 
@@ -37,7 +38,7 @@ const DEVICE_CHARACTERISTICS = 0x1000 | 0x8000;
 const CONTROL_PRAGMA = 14;
 const CONTROL_COMMIT_PHASETWO = 22;
 
-/** SQLite sends this as if it were a PRAGMA, before each transaction that writes. */
+/** The name of an internal PRAGMA that SQLite sends to a file before each write transaction. */
 const HINT = 'experimental_pragma_20251114';
 
 /** Maps the `sqlite3_file` structs of one SQLite instance to their open `VirtualFile` objects. */
@@ -126,7 +127,10 @@ export class OpenFiles {
     };
   }
 
-  /** `argument` points to three C strings: an output message, the name, and the value or null. */
+  /**
+   * Lets `file` reject a PRAGMA. `argument` points to an array of three string pointers: the error
+   * message (an output), the PRAGMA's name, and its value or null.
+   */
   #onPragma(file: VirtualFile, argument: number): number {
     const { heap } = this.#instance;
     const nameAt = heap.word(argument + 4);

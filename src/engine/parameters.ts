@@ -4,15 +4,18 @@ import type { Instance } from './instance.ts';
 /** A value as SQLite stores it: NULL, INTEGER (bigint), REAL (number), TEXT, BLOB. */
 export type Value = null | bigint | number | string | Uint8Array;
 
-/** Texts up to this length are assumed to take 3 bytes per character instead of being measured. */
+/**
+ * For a string up to this length, we reserve the UTF-8 maximum of 3 bytes per character. That is
+ * faster than computing its exact size.
+ */
 const SHORT_LENGTH = 256;
 
 /** A buffer larger than this is freed when its values are no longer needed. */
 const KEPT_BYTES_MAX = 64 * 1024;
 
 /**
- * Binds values to a statement's parameters. Texts and blobs lie in one buffer of the heap until the
- * next reset, so SQLite does not copy them.
+ * Binds values to a statement's parameters. Texts and blobs are written to one buffer in SQLite's
+ * heap. The buffer stays valid until the statement is reset, so SQLite need not copy them.
  */
 export class Parameters {
   readonly #instance: Instance;
@@ -104,7 +107,10 @@ export class Parameters {
   }
 }
 
-/** Buffer size for all texts and blobs. Empty ones count too: address 0 would bind NULL. */
+/**
+ * Returns a buffer size that is enough for all texts and blobs in `values`. Each gets one extra
+ * byte, so that a buffer is allocated even for empty ones. Binding a null pointer would bind NULL.
+ */
 function bytesMax(values: readonly Value[]): number {
   let bytes = 0;
   for (const value of values) {

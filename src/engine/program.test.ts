@@ -24,7 +24,7 @@ const STATEMENTS = [
   'DROP TABLE t',
 ];
 
-test('program is what EXPLAIN shows, triggers and expressions of the schema included', () => {
+test('Statement.program matches EXPLAIN, including triggers and schema expressions', () => {
   const connection = openEmpty();
   connection.exec(SCHEMA);
   for (const sql of STATEMENTS) {

@@ -1,7 +1,8 @@
 /**
- * Reads the bytecode of a prepared statement directly from `struct Vdbe`. EXPLAIN returns the same,
- * but is slower than preparing the statement. The layout is not a public interface, so `Sqlite`
- * accepts only one build, and `program.test.ts` verifies it.
+ * Reads the bytecode of a prepared statement directly from SQLite's `struct Vdbe`. EXPLAIN would
+ * return the same information, but takes longer than preparing the statement. The struct's layout
+ * can change between SQLite builds, so only one build is supported. `program.test.ts` verifies the
+ * offsets.
  */
 
 import type { GrowingHeap } from './heap.ts';
@@ -19,24 +20,29 @@ export interface Program {
 /** Offset of the instruction array pointer in `struct Vdbe`; the instruction count follows it. */
 const INSTRUCTIONS = 104;
 
-/** Size of an instruction, and the offsets of its last operand and of that operand's type. */
+/**
+ * Memory layout of one bytecode instruction. `bytes` is its size, `operand` is the offset of its
+ * operand P4, and `type` is the offset of P4's type code.
+ */
 const INSTRUCTION = { bytes: 20, type: 1, operand: 16 } as const;
 
-/** Types of the last operand. */
+/** SQLite's type codes for the operand P4 of a bytecode instruction. */
 const TYPE = { trigger: -4, function: -8, call: -14 } as const;
 
-/** The instruction that begins to read a virtual table. */
+/** The opcode VFilter, which starts a search in a virtual table. */
 const VIRTUAL_FILTER = 6;
 
-/** Offsets of the function in `sqlite3_context`, and of the name in that function. */
+/** Offset of the pointer to the function definition in `struct sqlite3_context`. */
 const CALL_FUNCTION = 4;
+/** Offset of the name pointer in a function definition (`struct FuncDef`). */
 const FUNCTION_NAME = 32;
 
 /** Reads the program of the statement at `address`, which has not run yet. */
 export function readProgram(heap: GrowingHeap, address: number): Program {
   const functions: string[] = [];
   const searches: string[] = [];
-  // Trigger programs are added during the loop. The set keeps recursive ones from being read twice.
+  // The addresses of the programs to read. The loop adds each trigger program that it finds. Using
+  // a set ensures that a recursive trigger is read only once.
   const places = new Set([address + INSTRUCTIONS]);
   let length = 0;
   for (const place of places) {

@@ -14,7 +14,7 @@ const MAIN = 0x6e69616d;
  * https://www.sqlite.org/c3ref/preupdate_count.html.
  */
 export class RowChange {
-  /** One of `CHANGE`. */
+  /** Whether the row is deleted, inserted or updated, as a code from `CHANGE`. */
   kind = 0;
   /** The table name, or empty if the table is not in the main database. */
   table = '';
@@ -51,7 +51,10 @@ export class RowChange {
     for (const side of this.#sides) side.begin(connection, columnCount);
   }
 
-  /** Reuses the previous name if it is the same, because comparing is faster than decoding. */
+  /**
+   * Returns the table name at `address`. Reuses the string from the previous call if the name has
+   * not changed, because comparing bytes is faster than decoding them.
+   */
   #nameAt(address: number): string {
     const { heap } = this.#instance;
     const { bytes } = heap;
@@ -76,8 +79,9 @@ class ChangedRow implements RowSource {
   readonly #instance: Instance;
   readonly #get: GetChanged;
   #connection = 0;
-  /** The most recently read column, and the address of its value. */
+  /** The index of the most recently read column, or -1 if none was read. */
   #column = -1;
+  /** The heap address of the most recently read value. */
   #value = 0;
 
   constructor(instance: Instance, get: GetChanged) {

@@ -4,16 +4,18 @@ import type { Instance } from './instance.ts';
 const KEPT_BYTES_MAX = 64 * 1024;
 
 /**
- * The SQL text being prepared, as SQLite reads it. A script is copied to the heap once, not once
- * per statement. Lone surrogates become U+FFFD.
+ * Holds the SQL text being prepared, as UTF-8 in SQLite's heap. A script is copied there once, not
+ * once per statement. Lone surrogates become U+FFFD.
  */
 export class SourceText {
   readonly #instance: Instance;
   #buffer = 0;
   #capacity = 0;
-  /** `#text.slice(#from)` is stored at the heap address `#at`; 0 if no text is stored. */
+  /** The whole SQL text. */
   #text = '';
+  /** The character offset in `#text` at which the next statement starts. */
   #from = 0;
+  /** The heap address at which the next statement starts, or 0 if no text is stored. */
   #at = 0;
 
   constructor(instance: Instance) {

@@ -70,7 +70,7 @@ test('indexes need deterministic functions, and views cannot use direct-only one
   assert.deepEqual(select(connection, 'SELECT direct(1)'), [[1n]]);
 });
 
-test('an aggregate has a state for each group, also without a row', () => {
+test('an aggregate keeps a separate state per group, and works on zero rows', () => {
   const functions = [made('joined', { kind: 'aggregate', begin: joined })];
   const connection = openEmpty({ functions });
   connection.exec("CREATE TABLE t (a, b); INSERT INTO t VALUES (1, 'x'), (2, 'y'), (1, 'z')");
@@ -109,7 +109,7 @@ test('an SqliteError fails the statement, and the aggregate is not called again'
   assert.deepEqual(select(connection, 'SELECT 1'), [[1n]]);
 });
 
-test('any other exception ends the statement, and is its cause', () => {
+test('an exception other than SqliteError fails the statement, and becomes the cause', () => {
   const cause = new TypeError('a fault');
   const fail = (): never => {
     throw cause;
@@ -123,7 +123,7 @@ test('any other exception ends the statement, and is its cause', () => {
   assert.equal(sqlite.failure, cause);
 });
 
-test('open() fails for a name that is too long', () => {
+test('open() fails for a function name that is too long', () => {
   const functions = [made('f'.repeat(256), {})];
   assert.throws(() => openEmpty({ functions }), { code: 21 });
 });

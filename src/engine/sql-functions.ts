@@ -32,7 +32,7 @@ export interface Aggregation {
 export interface SqlFunction extends FunctionDeclaration {
   /** Calls a scalar function. An integer result must fit in 64 bits. */
   readonly call: (values: readonly Value[]) => Value;
-  /** Begins a group for an aggregate function. */
+  /** Creates the state of an aggregate function for a new group of rows. */
   readonly begin: () => Aggregation;
 }
 
@@ -40,10 +40,16 @@ const UTF8 = 1;
 const DETERMINISTIC = 0x800;
 const DIRECT_ONLY = 0x80000;
 
-/** The error passed to SQLite for an unexpected exception; `Instance` stores the original. */
+/**
+ * The error that SQLite receives if a user-defined function throws anything but an `SqliteError`.
+ * The original exception is available as `Instance.failure`.
+ */
 const FAILURE = new SqliteError(RESULT.error, 'a user-defined SQL function failed');
 
-/** Replaces a group's aggregation after an error, because SQLite still requests its value. */
+/**
+ * An aggregation that does nothing. It replaces one that has thrown, because SQLite asks for the
+ * final value even after an error.
+ */
 const FAILED: Aggregation = { step: () => {}, inverse: () => {}, value: () => null };
 
 const SIGNATURES = {
@@ -54,13 +60,16 @@ const SIGNATURES = {
   end: 'i:',
 } as const;
 
-/** The functions that every connection of one instance gets. */
+/** Registers user-defined SQL functions on connections, and handles SQLite's calls to them. */
 export class SqlFunctions {
   readonly #instance: Instance;
-  /** SQLite passes a function's index in this array back as its user data. */
+  /** The user-defined functions. On each call, SQLite identifies the function by its index here. */
   readonly #functions: readonly SqlFunction[];
   readonly #pointers: Record<keyof typeof SIGNATURES, number>;
-  /** Active groups by number, starting at 1. SQLite's aggregate context stores the number. */
+  /**
+   * The aggregations in progress, one per group of rows. The key is a serial number, starting at 1,
+   * which is stored in SQLite's aggregate context.
+   */
   readonly #groups = new Map<number, Aggregation>();
   #groupsBegun = 0;
 
@@ -70,7 +79,11 @@ export class SqlFunctions {
     this.#pointers = instance.addCallbacks(SIGNATURES, this.#callbacks(), 0);
   }
 
-  /** @throws {SqliteError} if SQLite rejects a function, for example for too long a name */
+  /**
+   * Registers all functions on the connection `db`.
+   *
+   * @throws {SqliteError} if SQLite rejects a function, for example because its name is too long
+   */
   addTo(db: number): void {
     this.#functions.forEach((declaration, place) => {
       const code = this.#add(db, place, declaration);
@@ -85,11 +98,11 @@ export class SqlFunctions {
     const flags = UTF8 | (isDeterministic ? DETERMINISTIC : 0) | (isDirectOnly ? DIRECT_ONLY : 0);
     const text = this.#instance.allocateText(name);
     const common = [db, text, arity, flags, place] as const;
-    const [tells, removes] = kind === 'window' ? [value, inverse] : [0, 0];
+    const [xValue, xInverse] = kind === 'window' ? [value, inverse] : [0, 0];
     const code =
       kind === 'scalar'
         ? c.sqlite3_create_function_v2(...common, call, 0, 0, 0)
-        : c.sqlite3_create_window_function(...common, step, end, tells, removes, 0);
+        : c.sqlite3_create_window_function(...common, step, end, xValue, xInverse, 0);
     c.free(text);
     return code;
   }
@@ -132,7 +145,7 @@ export class SqlFunctions {
     });
   }
 
-  /** Returns the number of the current group, and starts the group on first use. */
+  /** Returns the serial number of the current row group. Creates its aggregation on first use. */
   #numberOf(context: number): number {
     const { c, heap } = this.#instance;
     const address = c.sqlite3_aggregate_context(context, 4);

@@ -91,7 +91,7 @@ test('open() with `defensive` off lets SQL write to the schema', () => {
 /** SQLITE_LIMIT_LIKE_PATTERN_LENGTH. */
 const PATTERN_LENGTH = 8;
 
-test('a pattern cannot have so many wildcards that SQLite crashes', () => {
+test('the length limit for LIKE and GLOB patterns prevents a stack overflow', () => {
   const connection = openEmpty();
   const sql = 'SELECT ? LIKE ?, ? GLOB ?';
   const text = 'a'.repeat(2048);
@@ -100,7 +100,7 @@ test('a pattern cannot have so many wildcards that SQLite crashes', () => {
   assert.throws(() => select(connection, sql, text, '%a'.repeat(2049)), /pattern too complex/);
 });
 
-test('a crash fails everything that was open, and the next open() starts SQLite again', () => {
+test('a crash invalidates connections and statements, and the next open() restarts SQLite', () => {
   let opened = 0;
   const files = new PatchedFiles((name) => {
     if (name !== 'test.db') return {};

@@ -63,14 +63,15 @@ export class Sqlite {
   }
 
   /**
-   * The first error that a callback (a file, the clock or a hook) threw. SQLite saw SQLITE_IOERR,
-   * and the statement's error has this one as its `cause`. A write may have been left incomplete.
+   * The first exception that a callback (a file method, the clock or a hook) has thrown, or null.
+   * SQLite itself received only an error code, such as SQLITE_IOERR. The exception is also the
+   * `cause` of the statement's error. A write may have been left incomplete.
    */
   get failure(): Error | null {
     return this.#running.instance.failure;
   }
 
-  /** Makes SQLite seed its generator from `random` again before it draws the next number. */
+  /** Makes SQLite reseed its random number generator from the `random` option on next use. */
   reseed(): void {
     this.#running.instance.c.sqlite3_randomness(0, 0);
   }

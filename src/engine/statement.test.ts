@@ -27,7 +27,7 @@ const VALUES: Value[] = [
   new Uint8Array(100_000).fill(7),
 ];
 
-test('bind() and the columns of a row keep every value as it is', () => {
+test('every kind of bound value is read back unchanged', () => {
   const connection = openEmpty();
   const marks = VALUES.map(() => '?').join();
   assert.deepEqual(select(connection, `SELECT ${marks}`, ...VALUES), [VALUES]);
@@ -125,7 +125,7 @@ test('a value can be read as another type', () => {
   assert.equal(statement.length, 0);
 });
 
-test('a REAL that SQLite stores as an integer is a REAL', () => {
+test('a REAL that SQLite stores as an integer is read back as a REAL', () => {
   const connection = openEmpty();
   connection.exec('CREATE TABLE t (a REAL, b INT); INSERT INTO t VALUES (3, 3)');
   assert.deepEqual(select(connection, 'SELECT a, b, a + 1, max(a) FROM t'), [[3, 3n, 4, 3]]);
@@ -133,7 +133,7 @@ test('a REAL that SQLite stores as an integer is a REAL', () => {
   assert.equal(type, 'real');
 });
 
-test('there are no values without a row', () => {
+test('typeOf() reports NULL when there is no current row', () => {
   const statement = prepare(openEmpty(), "SELECT 'x'");
   assert.equal(statement.typeOf(0), TYPE.null);
   statement.step();

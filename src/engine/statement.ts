@@ -18,8 +18,9 @@ export interface Column {
 const STATUS_REPREPARED = 5;
 const STATUS_MEMORY_USED = 99;
 
-/** Offset of `errorAction` in `struct Vdbe`, and its value for FAIL. See `program.ts`. */
+/** Offset of the conflict action (`errorAction`) in SQLite's statement struct, `Vdbe`. */
 const ERROR_ACTION = 148;
+/** The value of `errorAction` for ON CONFLICT FAIL and RAISE(FAIL). */
 const FAIL = 3;
 
 /** Location of the bit `usesStmtJournal` in `struct Vdbe`. */
@@ -44,11 +45,12 @@ export class Statement implements RowSource {
   readonly isExplain: boolean;
   /** Parameter names with their prefix, `:id` for example; null for `?`. */
   readonly parameterNames: readonly (string | null)[];
-  /** May change during the first `step` of an execution, if the schema has changed. */
+  /** Number of result columns. After a schema change, the first `step` may update it. */
   columnCount: number;
   /**
-   * After an error: whether the statement's earlier changes were kept. That happens with ON
-   * CONFLICT FAIL or RAISE(FAIL), and in a transaction if SQLite kept no statement journal.
+   * Whether a failed statement kept the changes that it made before the error. This happens with ON
+   * CONFLICT FAIL or RAISE(FAIL). It also happens inside a transaction if SQLite has no statement
+   * journal with which to undo them.
    */
   hasKeptChanges = false;
   start = 0;
@@ -58,10 +60,13 @@ export class Statement implements RowSource {
   readonly #parameters: Parameters;
   readonly #onFinalized: () => void;
   #address: number;
-  /** Address of the row's values (`value-layout.ts`); 0 if the public API must be used. */
+  /**
+   * Heap address of the current row's values. It is 0 if there is no row, or if values must be read
+   * through SQLite's API because their memory layout is unknown.
+   */
   #values = 0;
   #columns: readonly Column[] | null = null;
-  /** The statement's re-prepare count at the time `#columns` was cached. */
+  /** How often SQLite had re-prepared the statement when `#columns` was cached. */
   #columnsOf = 0;
 
   /** Takes ownership of the `sqlite3_stmt` at `address`; `onFinalized` is called once. */
@@ -87,7 +92,7 @@ export class Statement implements RowSource {
     return this.#instance.heap.cString(this.#instance.c.sqlite3_sql(this.#open()));
   }
 
-  /** The result columns. Like `columnCount`, read them after the first `step` of an execution. */
+  /** The result columns. Read them after the first `step`, which picks up schema changes. */
   get columns(): readonly Column[] {
     const { c, heap } = this.#instance;
     const address = this.#open();
@@ -124,8 +129,8 @@ export class Statement implements RowSource {
    * Binds values by position; parameters without a value are NULL. Call it before the
    * first `step` or after `reset`; `reset` clears large values.
    *
-   * A number is a REAL, a bigint an INTEGER. Texts are stored whole, but most functions of SQLite
-   * see them end at a NUL character; lone surrogates become U+FFFD.
+   * A number is bound as a REAL, and a bigint as an INTEGER. A string is stored in full even if it
+   * contains NUL, but most SQL functions stop at that character. Lone surrogates become U+FFFD.
    *
    * @throws {SqliteError} when there are too many values, or one is too large
    */
@@ -138,7 +143,7 @@ export class Statement implements RowSource {
   /**
    * Advances to the next row: true if there is one, false if the execution is complete.
    *
-   * @throws {SqliteError} and the statement is reset
+   * @throws {SqliteError} if the execution fails; the statement is then reset
    */
   step(): boolean {
     const address = this.#open();
@@ -221,7 +226,7 @@ export class Statement implements RowSource {
     if (this.start === 0 && this.length > 0) throw new SqliteError(RESULT.nomem, 'out of memory');
   }
 
-  /** SQLite's heap, in which `locate` finds values. */
+  /** SQLite's heap. After `locate`, `start` and `length` give the value's position in it. */
   get bytes(): Uint8Array {
     return this.#instance.heap.bytes;
   }

@@ -6,8 +6,8 @@ const NO_SUCH_CALL = -52;
 const DAY_MS = 86_400_000;
 
 /**
- * The system calls that SQLite's module imports. SQLite reaches files, clock and randomness
- * through our VFS, so all that is left is memory, and the time zone: local time is UTC.
+ * Returns the system calls that SQLite's module imports. Only memory growth and the time zone
+ * (always UTC) are implemented, because files, the clock and randomness go through our VFS.
  */
 export function systemCalls(
   module: WebAssembly.Module,

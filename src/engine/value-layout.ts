@@ -22,7 +22,10 @@ export const FLAG = {
   zeros: 0x400,
 } as const;
 
-/** Maps the lowest six flag bits to a `TYPE`. Several may be set: a number can cache its text. */
+/**
+ * Maps the lowest six flag bits of a value to its SQL type. Several bits may be set, for example if
+ * SQLite has cached the text form of a number.
+ */
 export const TYPE_OF_FLAGS: Uint8Array = Uint8Array.from({ length: 64 }, (_, flags) => {
   if ((flags & FLAG.null) !== 0) return TYPE.null;
   if ((flags & FLAG.integer) !== 0) return TYPE.integer;

@@ -38,7 +38,7 @@ test('an exception in a file fails the statement, which is rolled back', () => {
   assert.deepEqual(select(reopen(sqlite, connection), 'SELECT a FROM t'), [[2n]]);
 });
 
-test('every method of a file may throw', () => {
+test('an exception in any file method is recorded in Sqlite.failure', () => {
   for (const method of [
     'read',
     'truncate',
@@ -153,7 +153,7 @@ test('the current time comes from the clock option, and local time is UTC', () =
   ]);
 });
 
-test('a clock that throws is an error, not the wrong time', () => {
+test('if the clock throws, the time is NULL and the failure is recorded', () => {
   const sqlite = startSqlite({
     clock: () => {
       throw new Error('no time');

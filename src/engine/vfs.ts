@@ -12,10 +12,7 @@ export interface Environment {
   readonly random: (into: Uint8Array) => void;
 }
 
-/**
- * Methods of sqlite3_vfs, and their offsets in 32-bit words; see
- * https://www.sqlite.org/c3ref/vfs.html.
- */
+/** C signatures of the methods of sqlite3_vfs; see https://www.sqlite.org/c3ref/vfs.html. */
 const SIGNATURES = {
   xOpen: 'iiiii:i',
   xDelete: 'iii:i',
@@ -25,6 +22,7 @@ const SIGNATURES = {
   xSleep: 'ii:i',
   xCurrentTimeInt64: 'ii:i',
 } as const;
+/** The offset of each method pointer in `struct sqlite3_vfs`, in 32-bit words. */
 const WORDS: Readonly<Record<keyof typeof SIGNATURES, number>> = {
   xOpen: 6,
   xDelete: 7,
@@ -43,8 +41,8 @@ const NAME_BYTES_MAX = 512;
 const JULIAN_1970_MS = 210_866_760_000_000;
 
 /**
- * Makes `environment` SQLite's default VFS, and returns its table of open files. Must come
- * before anything that draws random numbers.
+ * Registers `environment` as SQLite's default VFS, and returns the table of open files. Call it
+ * before SQLite generates any random number, because SQLite takes its seed from the default VFS.
  */
 export function registerVfs(instance: Instance, environment: Environment): OpenFiles {
   const openFiles = new OpenFiles(instance);

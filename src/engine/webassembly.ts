@@ -18,7 +18,7 @@ declare global {
       readonly exports: Readonly<Record<string, unknown>>;
     }
 
-    /** Pages of 65,536 bytes. `buffer` is a SharedArrayBuffer if the memory is shared. */
+    /** Linear memory, sized in 64 KiB pages. If it is shared, `buffer` is a SharedArrayBuffer. */
     class Memory {
       constructor(limits: { initial: number; maximum?: number; shared?: boolean });
       readonly buffer: ArrayBuffer;

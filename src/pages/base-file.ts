@@ -2,8 +2,9 @@
 export const PAGE_BYTES = 4096;
 
 /**
- * Read access to `main.db`; each thread has its own instance. A checkpoint may overwrite a page
- * while another thread reads it. That reader then looks for the old version in memory again.
+ * Read access to `main.db`. Each thread has its own instance. A checkpoint may overwrite a page
+ * during a read, but it first copies the old content to memory. After reading the file, a caller
+ * must therefore check memory again, as `PageView.read` does.
  */
 export interface BaseFile {
   /** Number of pages in the file, including those written by other threads before the call. */

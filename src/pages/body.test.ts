@@ -23,8 +23,9 @@ function writeSample(): Uint8Array {
 }
 
 test('BodyWriter matches the golden bytes', () => {
-  // Page 3 has the header 2 × 3, and 8 changed bytes at offset 300. Page 70 is new and 67 pages
-  // further, so it has the header 2 × 67 + 1; it has no changed bytes.
+  // A page header is 2 × the distance from the previous page, plus 1 for a new page. Page 3 has the
+  // header 2 × 3, followed by 8 changed bytes at offset 300. Page 70 is new, so it has the header 2
+  // × 67 + 1. It has no changed bytes.
   const golden = ['06', '08', 'ac02', Buffer.from('quorlite').toString('hex'), '00', '8701', '00'];
   assert.equal(Buffer.from(writeSample()).toString('hex'), golden.join(''));
 });
@@ -53,7 +54,7 @@ test('isBody() rejects truncated bodies and nonexistent pages', () => {
   }
 });
 
-test('isBody() rejects the heads that are reserved for other files', () => {
+test('isBody() rejects reserved page headers, and page numbers that are too large', () => {
   assert.equal(isBody(Uint8Array.of(0, 0), 9), false);
   assert.equal(isBody(Uint8Array.of(1, 0), 9), false);
   assert.equal(isBody(Uint8Array.of(2, 0), 9), true);

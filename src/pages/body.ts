@@ -1,21 +1,21 @@
 /**
- * The body of a log entry: what it changes, page by page.
+ * The encoding of a log entry's body, which lists the changed bytes of each database page.
  *
  *     body = page*
  *     page = head ranges
- *     head = 2 × (pages since the one before, or since page 0) + (1 if the page is new)
+ *     head = 2 × (page number - previous page number, initially 0) + (1 if the page is new)
  *
- * `head` is an integer as in `ranges`, which `ranges.ts` describes. Pages ascend. A new page
- * consists of zeros before its ranges are applied.
+ * `head` is a varint. `ranges.ts` describes varints and `ranges`. Pages are in ascending order. A
+ * new page consists of zeros before its ranges are applied.
  *
- * All pages belong to the user's database. The heads 0 and 1, which no page can have, are reserved
- * for a file number, so that an entry can change other files too. Until then they are malformed.
+ * No page can have the `head` 0 or 1. These values are reserved, so that a future format can change
+ * files other than the user's database. For now they are rejected as malformed.
  */
 
 import { PAGES_MAX } from './page-index.ts';
 import { RangeWriter, applyRanges, endOfRanges } from './ranges.ts';
 
-/** Builds entry bodies from pages in `memory`. */
+/** Builds the body of a log entry by comparing old and new page contents in shared memory. */
 export class BodyWriter {
   readonly #ranges: RangeWriter;
   #lastPage = 0;
@@ -24,14 +24,15 @@ export class BodyWriter {
     this.#ranges = new RangeWriter(memory);
   }
 
-  /** Bytes of the body so far. */
+  /** Number of bytes encoded so far. */
   get length(): number {
     return this.#ranges.length;
   }
 
   /**
-   * Adds the difference between the slots `before` (0 for a new page) and `after`. Pages must be
-   * added in ascending order. Returns false if the page is unchanged.
+   * Encodes the changes to `page`. `before` is the memory slot with its old content (0 for a new
+   * page), and `after` is the slot with its new content. Pages must be added in ascending order.
+   * Returns false if the page is unchanged.
    */
   add(page: number, before: number, after: number): boolean {
     const ranges = this.#ranges;
@@ -44,14 +45,14 @@ export class BodyWriter {
     return isDifferent || before === 0;
   }
 
-  /** Returns the body and starts a new one. */
+  /** Returns the encoded changes, and resets the writer for the next log entry. */
   take(): Uint8Array<ArrayBuffer> {
     this.#lastPage = 0;
     return this.#ranges.take();
   }
 }
 
-/** Iterates over the pages of a body. */
+/** Iterates over the changed pages in the body of a log entry. */
 export class BodyReader {
   page = 0;
   /** Whether the page starts as all zeros before its ranges are applied. */
@@ -77,7 +78,7 @@ export class BodyReader {
     return false;
   }
 
-  /** Validates and skips the ranges of the current page. */
+  /** Skips the changed byte ranges of the current page. Returns false if they are malformed. */
   skip(): boolean {
     this.#at = endOfRanges(this.#body, this.#at);
     return this.#at !== -1;
@@ -95,8 +96,8 @@ export class BodyReader {
 }
 
 /**
- * Whether `bytes` is a valid body for a database of `pageCount` pages. Every page that is not
- * marked as new must exist.
+ * Whether `bytes` is a valid log entry body for a database of `pageCount` pages. Every page that is
+ * not marked as new must already exist.
  */
 export function isBody(bytes: Uint8Array, pageCount: number): boolean {
   const reader = new BodyReader(bytes);

@@ -17,16 +17,16 @@ import { WalReader, WalWriter } from './sqlite-wal.ts';
 /** Pages moved from `main.db-wal` into `main.db` in one turn of the event loop. */
 const PAGES_PER_TURN = 64;
 
-/** While pages are moved, `main.db` is synced once per this many turns. */
+/** While pages are moved into `main.db`, it is synced once per this many event loop turns. */
 const TURNS_PER_SYNC = SYNC_EVERY_BYTES / PAGE_BYTES / PAGES_PER_TURN;
 
 /** Number of checksums copied per turn of the event loop: one megabyte. */
 const SUMS_PER_TURN = 2 ** 18;
 
-/** The state that a checkpoint writes. */
+/** The database content that a checkpoint writes. */
 export interface NextState {
   readonly pages: BaseFile;
-  /** Distinguishes the files of this state from those of the previous state. */
+  /** A number that identifies the checkpoint. It is stored in page 1 and in the WAL header. */
   readonly stamp: number;
 }
 
@@ -37,8 +37,9 @@ export interface LiveFile {
 }
 
 /**
- * Writes the `changed` pages (ascending) to the new WAL `log`. Pages past the old end of the
- * database go directly to `main.db`, where no reader sees them yet. Returns the new checksums.
+ * Writes the `changed` pages, which must be in ascending order, to a new WAL file through `log`.
+ * Pages past the old end of the database go directly to `main.db`, which is safe because no reader
+ * uses that part of the file yet. Returns the new page checksums.
  */
 export function* writeChanges(
   log: PieceWriter,
@@ -114,7 +115,7 @@ export function* moveLog(log: DiskFile, next: PageSums, live: LiveFile, clock: C
   yield synced(live.main);
 }
 
-/** Moves up to `PAGES_PER_TURN` pages. Returns false when none are left. */
+/** Copies one batch of pages from the WAL into `main.db`. Returns false at the end of the WAL. */
 function movePages(wal: WalReader, next: PageSums, { main, sums }: LiveFile): boolean {
   for (let count = 0; count < PAGES_PER_TURN; count++) {
     const page = wal.next();

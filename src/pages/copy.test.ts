@@ -21,7 +21,7 @@ import {
 const IMAGES = someImages(2, 6);
 const COPY = '/data/copy';
 
-/** A disk with a copy of `version`, made on top of the checkpoints in `saved`. */
+/** Returns a disk with a snapshot file of `version`. First checkpoints each version in `saved`. */
 function diskWithCopy(saved: readonly number[], version: number): MemoryDisk {
   const disk = stateDisk();
   const main = openState(disk);
@@ -35,7 +35,7 @@ function diskWithCopy(saved: readonly number[], version: number): MemoryDisk {
   return disk;
 }
 
-test('MainFile.writeCopy() makes the same bytes from the same state, durably', () => {
+test('MainFile.writeCopy() writes a durable file independent of earlier checkpoints', () => {
   const disk = diskWithCopy([1, 4], 5);
   disk.crash(() => true);
   assert.deepEqual(disk.readAll(COPY), diskWithCopy([3], 5).readAll(COPY));
@@ -51,7 +51,7 @@ test('MainFile.writeCopy() makes a file that a plain SQLite opens', () => {
   assert.deepEqual([Object(check[0]).integrity_check, Object(rows[0]).number], ['ok', 5]);
 });
 
-test('MainFile.writeCopy() leaves nothing when the disk is full', () => {
+test('MainFile.writeCopy() removes its partial file when the disk is full', () => {
   const disk = diskWithCopy([1], 5);
   const main = openState(disk);
   const versions = new RecordedVersions(IMAGES);
@@ -69,7 +69,8 @@ test('MainFile.installCopy() resets the versions, and later checkpoints work', (
   const versions = new RecordedVersions(IMAGES);
   const main = openState(disk);
   versions.committed = 3;
-  // The checkpoint is queued behind the install, which replaces the state that it would save.
+  // The checkpoint waits for the snapshot install. It must then fail, because the install has
+  // replaced the database that it was going to save.
   const lost: unknown[] = [];
   main.installCopy(COPY, versions, ({ error }) => void lost.push(error));
   main.checkpoint(versions, factsOf(3), ({ error }) => void lost.push(Object(error).code));

@@ -1,6 +1,7 @@
 /**
- * A copy is a snapshot file: the contents of `main.db` followed by those of `main.state`. Nodes
- * with the same state produce identical bytes. Standard SQLite can open the file.
+ * Writes and opens snapshot files, which the code calls copies. A snapshot file contains `main.db`
+ * followed by `main.state`. Nodes with the same data produce identical bytes. Standard SQLite can
+ * open the file.
  */
 import type { DiskFile } from '../storage/disk.ts';
 import { parentOf } from '../storage/replace-file.ts';
@@ -15,7 +16,7 @@ import { StoredPages } from './stored-pages.ts';
 
 /** Describes a snapshot file that was written. */
 export interface WrittenCopy {
-  /** The Raft index of the copied state. */
+  /** The Raft index of the last log entry that the snapshot includes. */
   readonly index: number;
   readonly bytes: number;
 }
@@ -53,7 +54,7 @@ function* writeNew(
 /** A snapshot file that is open for reading. */
 export interface OpenCopy {
   readonly mark: StateMark;
-  /** Every read verifies the page's checksum. */
+  /** The snapshot's database pages. Every read verifies the page's checksum. */
   readonly pages: BaseFile;
   readonly file: DiskFile;
 }

@@ -10,8 +10,8 @@ import { WriterFile } from './writer-file.ts';
 /** Options of `DetachedWriter`. */
 export interface DetachedWriterOptions {
   /**
-   * Each transaction starts at a state pinned by `PageVersions.pinNewest`. No newer version may be
-   * added until the transaction ends.
+   * Reads the database version on which a transaction starts. That version must be pinned with
+   * `PageVersions.pinNewest`, and no newer one may be added until the transaction ends.
    */
   readonly reader: PageReader;
   /** A private temporary file for pages that do not fit in memory. */
@@ -27,8 +27,9 @@ export interface DetachedWriterOptions {
 const COUNTER_AT = 24;
 
 /**
- * The database file for long transactions on a worker thread. After each transaction, the thread
- * that owns the page versions applies its changes.
+ * Provides the database file for long write transactions on a worker thread. It collects the
+ * changed pages privately. After each transaction, the caller sends the changes to the thread that
+ * owns the `PageVersions`, which applies them.
  *
  *     const writer = new DetachedWriter({ reader, spillPath, memory });
  *     reader.begin(pin);
@@ -61,12 +62,12 @@ export class DetachedWriter {
   }
 
   /**
-   * Starts a transaction; call it after `reader.begin`. A connection that has cached pages of a
-   * discarded state must be closed first.
+   * Starts a transaction. Call it after `reader.begin`. If a database version that the connection
+   * has read was discarded since, close that connection first, because its caches are stale.
    */
   begin(): void {
     this.#draft.restart(this.#reader.pageCount);
-    if (this.#file !== null) this.#file.isOther = true;
+    if (this.#file !== null) this.#file.isCacheStale = true;
   }
 
   /** Opens the virtual database file for one connection, which must use `DETACHED_SETTINGS`. */
@@ -76,8 +77,8 @@ export class DetachedWriter {
   }
 
   /**
-   * Yields the changes as entry bodies of about `bytesMax` bytes, built one at a time. They must be
-   * applied in this order and committed together.
+   * Yields the transaction's changes as log entry bodies of about `bytesMax` bytes each. The
+   * entries must be applied in this order and committed together.
    */
   *bodies(bytesMax: number): Generator<Uint8Array<ArrayBuffer>> {
     for (;;) {
@@ -96,8 +97,8 @@ export class DetachedWriter {
 }
 
 class DetachedFile extends WriterFile {
-  /** Whether the state has changed since the connection last read the file. */
-  isOther = false;
+  /** Whether the database may have changed since the connection last read it. */
+  isCacheStale = false;
   readonly #heap: Heap;
 
   constructor(heap: Heap, ...rest: readonly [Draft, FixedSettings, () => boolean]) {
@@ -106,10 +107,11 @@ class DetachedFile extends WriterFile {
   }
 
   override read(to: number, length: number, offset: number): number {
-    if (!this.isOther) return super.read(to, length, offset);
+    if (!this.isCacheStale) return super.read(to, length, offset);
     assert(offset === COUNTER_AT, () => 'SQLite did not check the change counter first');
-    this.isOther = false;
-    // Return an impossible header, which makes SQLite drop its cache.
+    this.isCacheStale = false;
+    // Return bytes that match no real header. SQLite concludes that the file has changed, and drops
+    // its page cache.
     this.#heap.bytes.fill(255, to, to + length);
     return length;
   }

@@ -4,20 +4,23 @@ import { BodyWriter } from './body.ts';
 import { pageOf } from './page-view.ts';
 import { SLOT, type Slots } from './slots.ts';
 
-/** Fixed cost of applying one page, in bytes copied. It limits bodies of many tiny changes. */
+/**
+ * Each page counts as this many extra bytes toward a log entry's size limit. Applying even a tiny
+ * change copies a whole page, so an entry with very many pages would be slow to apply.
+ */
 const PAGE_COST_BYTES = 1024;
 
-/** The state that a draft changes. */
+/** Read access to the database as it was before the changes in a `Draft`. */
 export interface DraftBase {
   /** Copies part of a page, as `PageView.read` does. */
   read(offset: number, length: number, into: Uint8Array, at: number): void;
-  /** Returns the slot that holds the page, or 0 if there is none. */
+  /** Returns the slot that holds the page, or 0 if the page can only be fetched with `read`. */
   slotOf(page: number): number;
 }
 
 /**
- * The pages that were changed on top of a base state and are not yet part of a log entry. Readers
- * do not see them.
+ * Pending changes: the database pages that were written but are not yet part of a log entry.
+ * Readers do not see them. Unchanged pages are read from the *base*, the previous database version.
  */
 export class Draft {
   /** Current number of pages in the file. */
@@ -27,12 +30,19 @@ export class Draft {
   readonly #body: BodyWriter;
   /** Maps each changed page to the slot that holds its content. */
   readonly #changed = new Map<number, number>();
-  /** Pages with higher numbers are new, and are never read from the base. */
+  /**
+   * How many of the database's original pages remain after any truncation. Pages with higher
+   * numbers are new, and have no previous content.
+   */
   #keptPages = 0;
-  /** Pages that `seal` has yet to process (descending), and the pages in its last body. */
+  /** Changed pages that `seal` has not encoded yet, in descending order. */
   readonly #unsealed: number[] = [];
+  /** The pages that the latest call of `seal` encoded. */
   readonly #sealed: number[] = [];
-  /** Counts failed writes. Even a rollback may have failed, so the draft is then inconsistent. */
+  /**
+   * Number of page writes that failed. After a failure the pending changes may be inconsistent,
+   * because the writes of SQLite's rollback can fail too.
+   */
   #failures = 0;
 
   constructor(slots: Slots, base: DraftBase) {
@@ -46,7 +56,7 @@ export class Draft {
     return this.#changed.size === 0;
   }
 
-  /** Discards all changes and restarts on a base of `pageCount` pages. */
+  /** Discards all pending changes. `pageCount` is the size of the database without them. */
   restart(pageCount: number): void {
     for (const slot of this.#changed.values()) this.#slots.free(slot);
     this.#changed.clear();
@@ -77,8 +87,8 @@ export class Draft {
   }
 
   /**
-   * Prepares to change parts of `page`, which was not changed yet. Returns where its content starts
-   * in memory, in bytes.
+   * Makes a writable copy of `page`, or a page of zeros if `isNew`, and returns its byte offset in
+   * shared memory. The page must not have a pending change yet.
    */
   edit(page: number, isNew: boolean): number {
     const { bytes } = this.#slots.contents;
@@ -103,7 +113,7 @@ export class Draft {
     return this.#changed.get(page) ?? 0;
   }
 
-  /** Moves a page of this draft from memory to the temporary file. */
+  /** Moves a changed page from memory to the temporary file. */
   spill(slot: number): void {
     const to = this.#slots.spill(slot);
     this.#changed.set(this.#slots.pageIn(slot), to);
@@ -111,8 +121,9 @@ export class Draft {
   }
 
   /**
-   * Encodes the changes as an entry body. Stops adding pages once the cost reaches `bytesMax`; the
-   * next call continues with the rest. Returns an empty body if no changes are left.
+   * Encodes the pending changes as the body of a log entry. Stops once the encoded size, plus a
+   * fixed cost per page, reaches `bytesMax`. The next call continues with the remaining pages.
+   * Returns an empty array if no changes are left.
    */
   seal(bytesMax: number): Uint8Array<ArrayBuffer> {
     assert(this.#failures === 0, () => 'Cannot build a log entry after a failed page write');
@@ -175,8 +186,9 @@ export class Draft {
   }
 
   /**
-   * Returns a memory slot with the old content of `page`, or 0 if the page is new or damaged.
-   * Damage is tolerated because SQLite overwrites unused pages without reading them.
+   * Returns a memory slot with the old content of `page`. Returns 0 if the page is new or its old
+   * content is damaged, and the log entry then carries the whole new content. Damage is harmless
+   * here: SQLite would have failed earlier if it had needed to read the page.
    */
   #loadBase(page: number): number {
     if (page > this.#keptPages) return 0;

@@ -2,10 +2,11 @@
  * On disk, page 1 differs from its in-memory form in ten bytes of SQLite's header
  * (https://www.sqlite.org/fileformat.html#the_database_header):
  *
- * - 18 and 19, the file format versions, are 2, so that standard SQLite also reads `main.db-wal`.
- * - 24 to 27, the change counter, and 92 to 95, the counter that the page count is valid for, hold
- *   our stamp: a new number whenever page 1 is written, and the same in both places. SQLite
- *   then trusts the page count in the header, whatever follows the last page in the file.
+ * - Bytes 18 and 19, the file format versions, are set to 2 (WAL mode), so that standard SQLite
+ *   also reads `main.db-wal`.
+ * - Bytes 24 to 27 (the change counter) and 92 to 95 (the version-valid-for number) both hold the
+ *   *stamp*, a number that identifies the checkpoint. When these two fields are equal, SQLite
+ *   trusts the page count in the header, and ignores any data after the last page.
  *
  * The original values of these bytes are kept in `main.state` and restored on every read.
  */
@@ -18,13 +19,13 @@ const PLAIN_FORMATS = 0x0101;
 
 /** The values needed to restore page 1 from its on-disk form. */
 export interface FirstPage {
-  /** The number that replaces both counters on disk. */
+  /** Identifies the checkpoint. On disk it replaces the header fields `counter` and `validFor`. */
   readonly stamp: number;
-  /** Bytes 18 and 19 of the original page, as a big-endian integer. */
+  /** The original file format versions (bytes 18 and 19), as a big-endian integer. */
   readonly formats: number;
-  /** Bytes 24 to 27 of the original page. */
+  /** The original change counter (bytes 24 to 27). */
   readonly counter: number;
-  /** Bytes 92 to 95 of the original page. */
+  /** The original version-valid-for number (bytes 92 to 95). */
   readonly validFor: number;
 }
 

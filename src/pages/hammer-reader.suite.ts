@@ -22,13 +22,13 @@ export interface ReaderTask {
   readonly file: SharedTestFile;
   /** The test sets the first 32-bit word to 1 to stop the thread. */
   readonly stop: SharedArrayBuffer;
-  /** Number of full checks in each transaction. */
-  readonly looks: number;
+  /** How many times each read transaction runs the consistency checks. */
+  readonly checks: number;
   readonly cachePages: number;
   /** The expected sum of all account balances. */
   readonly total: number;
-  /** Whether the reader's pin may be revoked during a transaction. */
-  readonly mayBeLate: boolean;
+  /** Whether a read may fail because its snapshot was discarded to free memory. */
+  readonly mayLoseSnapshot: boolean;
 }
 
 /** The results of a reader thread. */
@@ -38,7 +38,7 @@ export interface ReaderReport {
   readonly late: number;
   /** Descriptions of the first failed checks. */
   readonly wrong: readonly string[];
-  /** A hash of all pages by version. */
+  /** Maps each sampled database version to the hash of its pages. */
   readonly hashes: ReadonlyMap<number, number>;
 }
 
@@ -75,7 +75,8 @@ class HammerReader {
     while (!this.#isOver) {
       try {
         this.#ask('BEGIN');
-        for (let looks = 0; looks < this.#task.looks && !this.#isOver; looks++) this.#look();
+        for (let checks = 0; checks < this.#task.checks && !this.#isOver; checks++)
+          this.#checkTables();
         this.#ask('COMMIT');
         this.#transactions++;
       } catch (error) {
@@ -97,7 +98,7 @@ class HammerReader {
   }
 
   /** Checks that all tables are consistent, and do not change during the transaction. */
-  #look(): void {
+  #checkTables(): void {
     const before = this.#ask(SUMS);
     const { version } = this.#reader;
     this.#expect(version >= this.#version, () => `was read after newer version ${this.#version}`);
@@ -150,7 +151,8 @@ class HammerReader {
   #onError(error: unknown): void {
     const cause = this.#sqlite.failure ?? error;
     this.#sqlite.forgetFailure();
-    if (this.#task.mayBeLate && String(cause).includes('The read took too long')) this.#late++;
+    if (this.#task.mayLoseSnapshot && String(cause).includes('The read took too long'))
+      this.#late++;
     else this.#expect(false, () => `${String(error)}, ${String(cause)}`);
     if (this.#connection?.inTransaction === true) this.#ask('ROLLBACK');
   }
@@ -161,7 +163,7 @@ class HammerReader {
   }
 }
 
-/** FNV-1a over some words of every page. */
+/** Computes an FNV-1a hash over every third 32-bit word of every page. */
 function hashPages(reader: PageReader): number {
   const page = new Int32Array(PAGE_BYTES / 4);
   const bytes = new Uint8Array(page.buffer);

@@ -1,6 +1,6 @@
 /**
- * A leader and two followers on one thread, with readers of all three on other threads. The
- * workload is random but reproducible, except for thread scheduling.
+ * A stress test in which a leader and two followers run on one thread, while other threads read
+ * their databases. The workload is random but reproducible, except for thread scheduling.
  */
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
@@ -30,13 +30,13 @@ export interface HammerOptions {
   /** Maximum size of an entry body. Larger changes are split into several entries. */
   readonly bodyBytesMax: number;
   readonly cachePages: number;
-  /** Whether the pins of readers may be revoked. */
-  readonly mayBeLate: boolean;
-  /** One element per reader: its number of full checks in each transaction. */
-  readonly looks: readonly number[];
+  /** Whether a read may fail because its snapshot was discarded to free memory. */
+  readonly mayLoseSnapshot: boolean;
+  /** For each reader thread, how many times it runs the consistency checks per transaction. */
+  readonly checks: readonly number[];
 }
 
-/** The results of the stress test. `wrong` must be empty. */
+/** The results of the stress test. `wrong` lists the failed checks, and must be empty. */
 export interface HammerReport {
   readonly transactions: number;
   readonly entries: number;
@@ -52,7 +52,7 @@ export interface HammerReport {
 interface Entry {
   readonly version: number;
   readonly body: Uint8Array;
-  /** Whether this entry completes its transactions. */
+  /** Whether this is the last entry of a batch. A large batch is split into several entries. */
   readonly isLast: boolean;
 }
 
@@ -74,7 +74,7 @@ const SCHEMA = `
   CREATE VIRTUAL TABLE words USING fts5(x);
 `;
 
-/** One node: page versions over a file, with a checkpoint that is always in progress. */
+/** A simulated node with a database file and page versions. It checkpoints continuously. */
 class TestNode {
   readonly file: TestFile;
   readonly versions: PageVersions;
@@ -146,8 +146,8 @@ export class Hammer {
     this.#open().exec(SCHEMA);
     this.#seal();
     this.#commit(this.#log.length);
-    options.looks.forEach((looks, i) =>
-      this.#startReader(this.#nodes[i % 3] ?? this.#leader, looks),
+    options.checks.forEach((checks, i) =>
+      this.#startReader(this.#nodes[i % 3] ?? this.#leader, checks),
     );
   }
 
@@ -199,17 +199,17 @@ export class Hammer {
     return [this.#leader, ...this.#followers];
   }
 
-  #startReader({ versions, file }: TestNode, looks: number): void {
+  #startReader({ versions, file }: TestNode, checks: number): void {
     const workerData: ReaderTask = {
       module: this.#module,
       share: versions.share,
       number: versions.readers.add(),
       file: file.share,
       stop: this.#stop,
-      looks,
+      checks,
       cachePages: this.#reports.length % 2 === 0 ? 10 : 500,
       total: ACCOUNTS * BALANCE,
-      mayBeLate: this.#options.mayBeLate,
+      mayLoseSnapshot: this.#options.mayLoseSnapshot,
     };
     const { promise, resolve, reject } = Promise.withResolvers<ReaderReport>();
     new Worker(new URL('./hammer-reader.suite.ts', import.meta.url), { workerData })
@@ -280,7 +280,7 @@ export class Hammer {
     else this.#change(random);
   }
 
-  /** A statement that fails after it has changed something. */
+  /** Runs an INSERT that sometimes violates a constraint after it has inserted several rows. */
   #fail(random: (bound: number) => number): void {
     try {
       this.#run(

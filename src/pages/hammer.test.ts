@@ -16,7 +16,7 @@ const SECONDS = Number(process.env['HAMMER_SECONDS'] ?? 1);
 const SEED = Number(process.env['HAMMER_SEED'] ?? 1);
 const TIMEOUT = { timeout: (SECONDS + 60) * 1000 };
 
-/** Minimum rounds, even on a slow machine, so that page versions spill to disk. */
+/** The test runs at least this many rounds, so that memory fills up even on a slow machine. */
 const ROUNDS_MIN = 10;
 
 const MIB = 2 ** 20;
@@ -25,12 +25,12 @@ const LARGE_LIMITS = {
   spillBytesMax: 1024 * MIB,
   bodyBytesMax: Number.POSITIVE_INFINITY,
   cachePages: 1000,
-  looks: [1, 1, 50],
-  mayBeLate: false,
+  checks: [1, 1, 50],
+  mayLoseSnapshot: false,
 };
 
 test(
-  'PageVersions gives every reader one state, and every node the same pages',
+  'PageVersions gives every reader a consistent snapshot, and every node the same pages',
   TIMEOUT,
   async () => {
     await hammer(LARGE_LIMITS);
@@ -41,8 +41,8 @@ test('PageVersions stays consistent when memory is full', TIMEOUT, async () => {
   const { spilledBytes } = await hammer({
     ...LARGE_LIMITS,
     memoryBytes: MIB / 4,
-    // A reader can lose its pin if its thread is descheduled during a lookup.
-    mayBeLate: true,
+    // With so little memory, a read can fail if its thread is descheduled during a page lookup.
+    mayLoseSnapshot: true,
     cachePages: 10,
     bodyBytesMax: 10_000,
   });
@@ -50,14 +50,14 @@ test('PageVersions stays consistent when memory is full', TIMEOUT, async () => {
 });
 
 test(
-  'PageVersions fails the oldest readers when the temporary file is full too',
+  'PageVersions fails the oldest readers when memory and the temporary file are both full',
   TIMEOUT,
   async () => {
     await hammer({
       ...LARGE_LIMITS,
       memoryBytes: MIB / 4,
       spillBytesMax: MIB / 4,
-      mayBeLate: true,
+      mayLoseSnapshot: true,
     });
   },
 );

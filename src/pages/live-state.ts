@@ -11,7 +11,8 @@ import { type StateMark, type StoredState, writeState } from './state-record.ts'
 import { StoredPages } from './stored-pages.ts';
 
 /**
- * When choosing how to checkpoint, an unused page at the end of the file costs this many writes.
+ * Makes a checkpoint prefer rewriting `main.db` after the database has shrunk. Reclaiming one
+ * unused page at the end of the file is considered worth this many page writes.
  */
 const UNUSED_WEIGHT = 4;
 
@@ -32,14 +33,14 @@ interface Unfinished extends StoredState {
 }
 
 /**
- * The on-disk state in a directory. `commit` writes the next state beside it and switches with one
- * rename; `finish` completes the switch. docs/state.md lists the steps and the effect of a crash at
- * each.
+ * Manages a database's files, `main.db` and `main.state`. `commit` writes a checkpoint to new files
+ * and commits it with one rename. `finish` then moves the data into place and cleans up.
+ * docs/state.md lists the steps and the effect of a crash at each.
  */
 export class LiveState implements BaseFile {
   readonly sums: PageSums = new PageSums();
   mark: StateMark | null = null;
-  /** Why the state on disk is unusable, or null if there is no problem. */
+  /** Why the database files are unusable, or null if there is no problem. */
   problem: string | null = null;
   readonly #directory: StateDirectory;
   #main: DiskFile | null = null;
@@ -61,7 +62,11 @@ export class LiveState implements BaseFile {
     this.#pages.read(page, into, at);
   }
 
-  /** If this replaces `main.db`, it calls `onReplaced` while other threads cannot read the file. */
+  /**
+   * Writes and commits a checkpoint. If the checkpoint replaces the whole of `main.db`,
+   * `onReplaced` is called during the switch, while other threads are blocked from reading the
+   * file.
+   */
   *commit(change: Change, onReplaced = (): void => {}): Task<void> {
     const directory = this.#directory;
     const kind = this.#chooseKind(change);
@@ -92,7 +97,7 @@ export class LiveState implements BaseFile {
     const next = this.#unfinished;
     const main = this.#main;
     if (next === null || main === null) return null;
-    // A sqlite3 shell may have created this WAL index, which does not cover the new WAL.
+    // Remove any WAL index that a sqlite3 shell has left, because it would not match the new WAL.
     directory.remove(['main.db-shm']);
     yield directory.synced();
     if (next.log !== null) yield* this.#moveLog(next.log, next.sums, main);
@@ -110,7 +115,8 @@ export class LiveState implements BaseFile {
     try {
       yield* moveLog(log, next, { main, sums: this.sums }, this.#directory.clock);
     } catch (error) {
-      // Each page is either old or new, and matches `sums`. The next checkpoint repairs the mix.
+      // If the WAL is damaged, abandon this checkpoint. main.db now has a mix of old and new pages,
+      // but each matches its checksum. The next checkpoint writes all changed pages again.
       if (error instanceof QuorliteError && error.code === 'corrupt') {
         this.#unfinished = null;
         log.close();
@@ -137,7 +143,8 @@ export class LiveState implements BaseFile {
   #chooseKind({ pages: { pageCount }, changed }: Change): keyof typeof TARGETS {
     if (this.#main === null || this.pageCount === 0 || changed === null) return 'whole';
     if (changed.length === 0 && pageCount === this.pageCount) return 'none';
-    // A WAL writes each page twice. A new file also frees the space after the last page.
+    // A WAL checkpoint writes each changed page twice, to the WAL and to main.db. Rewriting the
+    // whole file writes every page once, and also reclaims unused space at its end.
     const unused = Math.floor(this.#main.size() / PAGE_BYTES) - pageCount;
     return 2 * changed.length + UNUSED_WEIGHT * unused >= pageCount ? 'whole' : 'log';
   }
@@ -164,7 +171,7 @@ export class LiveState implements BaseFile {
     return sums;
   }
 
-  /** Writes `main.state.next`, and makes the names of all new files durable. */
+  /** Writes `main.state.next`, then syncs the directory so that all new files survive a crash. */
   *#writeState(state: StoredState): Task<void> {
     const directory = this.#directory;
     const file = directory.create('main.state.next');

@@ -1,7 +1,8 @@
 /**
- * Crashes checkpoints and snapshot installs at each disk call in turn. Whichever unsynced data is
- * lost, the next start must find the old or the new state, even if that start crashes too. So must
- * a standard SQLite that opens the file first. PAGES_CRASH_SEEDS=100 takes minutes.
+ * Simulates crashes at the disk calls of checkpoints and snapshot installs. Whichever unsynced data
+ * is lost, recovery must find either the old or the new database, even if recovery crashes too.
+ * Standard SQLite must also see one of the two if it opens the file before recovery. Set
+ * PAGES_CRASH_SEEDS=100 for a longer test, which takes minutes.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -31,14 +32,14 @@ const SEEDS = Number(process.env['PAGES_CRASH_SEEDS'] ?? 1);
 const HAS_SHELL = spawnSync('sqlite3', ['--version']).status === 0;
 const COPY = '/data/copy';
 
-/** An operation that takes the state from version `from` to version `to`. */
+/** An operation that updates the database files from version `from` to version `to`. */
 interface Change {
   readonly from: number;
   readonly to: number;
   readonly run: (main: MainFile, versions: RecordedVersions) => unknown;
 }
 
-/** Runs `work` with a crash before the disk call `end`. Returns false if it finished first. */
+/** Runs `work`, and simulates a crash after `end` disk calls. Returns whether it crashed. */
 function dies(disk: MemoryDisk, end: number, work: () => unknown): boolean {
   const last = disk.calls + end;
   let died = false;
@@ -69,7 +70,7 @@ interface Place {
   readonly random: Random;
 }
 
-/** Picks the disk calls to crash at: the first, the last, and a sample of page writes between. */
+/** Picks the disk calls to crash at: the first few, the last few, and a sample of the others. */
 function someCalls({ images, base, random }: Place, { from, run }: Change): number[] {
   const disk = base.fork();
   const main = openState(disk);

@@ -1,4 +1,4 @@
-/** A thread that reads while pages move to `main.db`; see main-file-reader.test.ts. */
+/** A thread that runs queries during checkpoints; see main-file-reader.test.ts. */
 import { parentPort, workerData } from 'node:worker_threads';
 
 import type { VirtualFile } from '../engine/files.ts';
@@ -53,7 +53,8 @@ function read({ module, pages, number, main, stop }: ReaderTask): ReaderReport {
   });
   const connection = sqlite.open('main.db', { readOnly: true });
   connection.exec(`${READER_SETTINGS.text} PRAGMA cache_size = 10`);
-  // `abs` of the smallest integer raises an error; division by zero would only return NULL.
+  // To make the query fail on inconsistent data, take `abs` of the smallest integer, which
+  // overflows. Division by zero would not work, because SQLite returns NULL for it.
   const check = `SELECT CASE WHEN (SELECT sum(balance) FROM account) = 1000000
     AND (SELECT count(*) FROM account INDEXED BY pads WHERE pad >= '') = 1000
     THEN 0 ELSE abs(-9223372036854775808) END`;

@@ -44,7 +44,7 @@ function promise<T>(work: (done: Done<T>) => void): Promise<T> {
   });
 }
 
-/** The state in a directory, and a connection that writes to it. */
+/** A database stored in a directory, with a connection that writes to it. */
 class Leader {
   readonly main: MainFile;
   readonly versions: PageVersions;

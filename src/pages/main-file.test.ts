@@ -27,7 +27,7 @@ import {
 const MAIN = `${DIRECTORY}/main.db`;
 const IMAGES = someImages(1, 13);
 
-test('MainFile.checkpoint() makes a plain SQLite file that opens again as it was', () => {
+test('MainFile.checkpoint() writes a standard SQLite file whose content survives reopening', () => {
   const disk = stateDisk();
   const versions = new RecordedVersions(IMAGES);
   let main = openState(disk);
@@ -140,7 +140,7 @@ test('MainFile does nothing more after the disk failed', () => {
   assert.equal(disk.calls, calls);
 });
 
-/** A state of a few pages. */
+/** Returns a disk with a checkpointed database of a few pages. */
 function smallState(): { readonly disk: MemoryDisk; readonly versions: RecordedVersions } {
   const disk = stateDisk();
   const versions = new RecordedVersions(record(['CREATE TABLE t (a)', 'INSERT INTO t VALUES (1)']));
@@ -151,7 +151,7 @@ function smallState(): { readonly disk: MemoryDisk; readonly versions: RecordedV
   return { disk, versions };
 }
 
-test('MainFile.read() detects every byte of main.db that changed', () => {
+test('MainFile.read() detects damage to any byte of main.db', () => {
   const { disk } = smallState();
   const main = openState(disk);
   const into = new Uint8Array(PAGE_BYTES);
@@ -164,7 +164,7 @@ test('MainFile.read() detects every byte of main.db that changed', () => {
   }
 });
 
-test('MainFile.open() detects every byte of main.state that changed, and a copy heals it', () => {
+test('MainFile.open() detects damage to any byte of main.state, and a snapshot repairs it', () => {
   const { disk, versions } = smallState();
   const path = `${DIRECTORY}/main.state`;
   const facts = factsOf(2);

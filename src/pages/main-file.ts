@@ -10,7 +10,7 @@ import { StateDirectory, type StatePlace } from './state-directory.ts';
 import type { StateFacts, StateMark } from './state-record.ts';
 import { PinnedPages, type VersionedPages } from './versioned-pages.ts';
 
-/** Pages that `preserve` is called for in one turn of the event loop. */
+/** Before a checkpoint, old pages are preserved for readers: this many per event loop turn. */
 const PRESERVED_PER_TURN = 256;
 
 /** What a thread needs to read `main.db`; see `MainFileReader`. */
@@ -21,7 +21,7 @@ export interface SharedMainFile {
 
 /** The result of `MainFile.hash`. */
 export interface StateHash {
-  /** The Raft index of the state. */
+  /** The Raft index of the checkpoint that was hashed. */
   readonly index: number;
   /** SHA-256 of all pages, 64 hexadecimal digits. */
   readonly hash: string;
@@ -43,15 +43,18 @@ export interface StateHash {
  * stop; after `disk-full` the last checkpoint stays valid, and the next one may succeed.
  */
 export class MainFile implements BaseFile {
-  /** Runs before each checkpoint, to save data that must not be older than the database. */
+  /**
+   * Runs before each checkpoint. Use it to make related files durable, so that they are not behind
+   * `main.db` after a crash.
+   */
   beforeCheckpoint: () => Task<void> = function* nothing() {};
   readonly #directory: StateDirectory;
   readonly #state: LiveState;
   readonly #changes: TaskMutex;
   #failure: QuorliteError | null = null;
   readonly #closing: Cancellation = { cancelled: false };
-  /** Cancelled when an installed snapshot replaces the current state. */
-  #life: Cancellation = { cancelled: false };
+  /** Cancelled when a snapshot replaces the database, to abort work that reads the old pages. */
+  #replacement: Cancellation = { cancelled: false };
 
   /** Do not call this directly; use `MainFile.open`. */
   constructor(directory: StateDirectory, state: LiveState) {
@@ -61,8 +64,8 @@ export class MainFile implements BaseFile {
   }
 
   /**
-   * Opens the state in the directory `path`, which must exist. It first completes or rolls back any
-   * checkpoint that a crash interrupted.
+   * Opens the database files in the directory `place.path`, which must exist. It first completes or
+   * rolls back any checkpoint that a crash interrupted.
    *
    * @throws {QuorliteError} passed to `done`: `disk`, or `wrong-version` for files of release 0.1
    */
@@ -78,17 +81,17 @@ export class MainFile implements BaseFile {
     });
   }
 
-  /** Index, digest and metadata of the last checkpoint, or null if there is no usable state. */
+  /** Raft index, digest and metadata of the last checkpoint, or null if none is usable. */
   get mark(): StateMark | null {
     return this.#state.mark;
   }
 
-  /** Why the state on disk is unusable and must be restored, or null if there is no problem. */
+  /** Why the database files are unusable and must be restored, or null if there is no problem. */
   get problem(): string | null {
     return this.#state.problem;
   }
 
-  /** The directory of the state. */
+  /** The directory that contains the database files. */
   get place(): StatePlace {
     return this.#directory;
   }
@@ -110,7 +113,7 @@ export class MainFile implements BaseFile {
    * other threads are not disturbed. `done` receives the checkpoint's index and metadata.
    */
   checkpoint(versions: VersionedPages, facts: StateFacts, done: Done<StateMark>): void {
-    const pages = new PinnedPages(versions, this.#life);
+    const pages = new PinnedPages(versions, this.#replacement);
     const mark = { index: pages.version, ...facts };
     this.#run(
       this.#change(() => this.#save(versions, pages, mark), pages),
@@ -119,15 +122,15 @@ export class MainFile implements BaseFile {
   }
 
   /**
-   * Writes a copy of the newest committed version to the new file `path`, durably. Checkpoints
-   * continue meanwhile.
+   * Durably writes a snapshot of the newest committed version to the new file `path`. Checkpoints
+   * can run at the same time.
    */
   writeCopy(
     path: string,
     { versions, facts }: { readonly versions: VersionedPages; readonly facts: StateFacts },
     done: Done<WrittenCopy>,
   ): void {
-    const pages = new PinnedPages(versions, this.#life);
+    const pages = new PinnedPages(versions, this.#replacement);
     const mark = { index: pages.version, ...facts };
     this.#run(writeCopy(this.#placeOf(path), pages, mark), (outcome) => {
       pages.release();
@@ -136,9 +139,9 @@ export class MainFile implements BaseFile {
   }
 
   /**
-   * Replaces the state with the snapshot file at `path`, and resets `versions` to it. A crash
-   * leaves either the old or the new state; after an error, `this.mark` shows which. The snapshot
-   * file is fully verified, and is not deleted.
+   * Replaces the database with the snapshot file at `path`, and resets `versions` to match. A crash
+   * leaves either the old or the new database. After an error, `this.mark` shows which one is in
+   * place. The snapshot file is fully verified, and is not deleted.
    *
    * @throws {QuorliteError} passed to `done`: `corrupt` or `wrong-version`; nothing is changed
    */
@@ -199,8 +202,8 @@ export class MainFile implements BaseFile {
     const { mark, pages, file } = yield* openCopy(this.#placeOf(path));
     try {
       yield* this.#state.commit({ mark, pages, changed: null }, () => {
-        this.#life.cancelled = true;
-        this.#life = { cancelled: false };
+        this.#replacement.cancelled = true;
+        this.#replacement = { cancelled: false };
         versions.reset({ committed: mark.index });
       });
     } catch (error) {
@@ -218,7 +221,7 @@ export class MainFile implements BaseFile {
     if (mark !== null) versions.checkpointed(mark.index);
   }
 
-  /** Tells `versions` which pages of `main.db` will be overwritten or truncated. */
+  /** Lets `versions` save the old content of pages that the checkpoint overwrites or truncates. */
   *#preserve(versions: VersionedPages, changed: readonly number[], pageCount: number): Task<void> {
     const pages = changed.filter((page) => page <= pageCount);
     for (let page = pageCount + 1; page <= this.pageCount; page++) pages.push(page);

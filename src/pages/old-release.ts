@@ -12,12 +12,15 @@ const FIRST_CELL_AT = 12;
 /** Depth limit. No valid b-tree is this deep, but a damaged one may contain a cycle. */
 const LEVELS_MAX = 20;
 
-/** In a WAL that was never checkpointed, the table's schema row is within this many bytes. */
+/**
+ * How many bytes at the start of the WAL to search for the table name. If the database was never
+ * checkpointed, its schema exists only there.
+ */
 const LOG_BYTES = 16 * PAGE_BYTES;
 
 /** Whether `main.db` was written by release 0.1. */
 export function isOfOldRelease(directory: StateDirectory): boolean {
-  // The first table of a schema is in its leftmost leaf.
+  // Descend to the leftmost leaf of the sqlite_schema b-tree, which describes the first table.
   let page = readPart(directory, 'main.db', { at: 0, bytes: PAGE_BYTES });
   let headerAt = HEADER_BYTES;
   for (let level = 0; page[headerAt] === INTERIOR && level < LEVELS_MAX; level++) {

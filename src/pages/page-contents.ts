@@ -15,7 +15,7 @@ export class PageContents {
   readonly memorySlots: number;
   /** The pages in memory, one after the other. */
   readonly bytes: Buffer;
-  /** The pages that are not in memory; position 0 there belongs to the slot `memorySlots`. */
+  /** The file for pages that do not fit in memory. Its first page is slot number `memorySlots`. */
   readonly spill: SpillFile;
 
   constructor({ memory, spillPath }: SharedContents) {
@@ -26,7 +26,7 @@ export class PageContents {
 
   /** Copies `length` bytes of one page to position `at` of the buffer `into`. */
   read(position: number, length: number, into: Uint8Array, at: number): void {
-    // `copy` takes half as long as `set`, which copies shared memory word by word.
+    // `Buffer.copy` is twice as fast as `Uint8Array.set`, which copies shared memory word by word.
     if (position < this.bytes.length) this.bytes.copy(into, at, position, position + length);
     else this.spill.read(position - this.bytes.length, length, into, at);
   }

@@ -5,9 +5,9 @@
  * Each page version is stored in a numbered *slot*; see `slots.ts`. `heads` holds the slot of the
  * newest version of each page, or 0. A slot's record points to the next older version.
  *
- * A record is complete before `Atomics.store` links its slot. Even after unlinking, it stays
- * unchanged until no reader can be using it (`quarantine.ts`), so that a reader can still follow it
- * to older versions.
+ * A slot's record is fully written before `Atomics.store` links it into its page's version list.
+ * After it is unlinked, the record stays unchanged until no reader can be using it
+ * (`quarantine.ts`). A reader that has reached it can therefore still follow it to older versions.
  *
  * Both buffers grow on demand. Their views are recreated when an index is out of range.
  */
@@ -20,7 +20,11 @@ export const PAGES_MAX: number = 2 ** 24;
 /** Maximum number of slots in memory and in the temporary file together: 128 GiB. */
 const SLOTS_MAX = 2 ** 25;
 
-/** A record: two doubles (version, retainingPin) and three integers (older slot, page, saved). */
+/**
+ * Size of the record that describes one slot. It holds two doubles (the version and the pin that
+ * retains it), then three 32-bit integers (the next older slot, the page number, and a flag for
+ * "also in main.db").
+ */
 const RECORD_BYTES = 32;
 const DOUBLES = RECORD_BYTES / 8;
 const INTEGERS = RECORD_BYTES / 4;
@@ -29,7 +33,7 @@ const OLDER = 4;
 const PAGE = 5;
 const SAVED = 6;
 
-/** The buffers of an index, to be posted to other threads. */
+/** The shared buffers of a page index, which can be posted to other threads. */
 export interface SharedIndex {
   readonly heads: SharedArrayBuffer;
   readonly records: SharedArrayBuffer;
@@ -43,7 +47,7 @@ export function makeIndex(): SharedIndex {
   };
 }
 
-/** Finds page versions on any thread. Only the owner thread may change the index. */
+/** Finds page versions on any thread. Only the thread that created the index may change it. */
 export class PageIndex {
   readonly share: SharedIndex;
   #heads: Int32Array<SharedArrayBuffer>;
@@ -83,9 +87,9 @@ export class PageIndex {
     return Atomics.load(this.#integers, slot * INTEGERS + OLDER);
   }
 
-  // Only the owner thread may use the members below.
+  // Only the thread that created the index may use the members below.
 
-  /** The page whose content lies in `slot`; 0 for an unused slot. */
+  /** Returns the number of the page stored in `slot`, or 0 if the slot is unused. */
   page(slot: number): number {
     return this.#integers[slot * INTEGERS + PAGE] ?? 0;
   }
@@ -107,7 +111,7 @@ export class PageIndex {
     this.#integers[slot * INTEGERS + SAVED] = saved ? 1 : 0;
   }
 
-  /** The pinned version that keeps this slot from being freed; -1 if none was noted. */
+  /** Returns the pinned database version that still needs this slot, or -1 if none is recorded. */
   retainingPin(slot: number): number {
     return this.#doubles[slot * DOUBLES + RETAINING_PIN] ?? 0;
   }
@@ -127,7 +131,7 @@ export class PageIndex {
     Atomics.store(this.#heads, page, slot);
   }
 
-  /** Makes the content of `slot` the oldest version of its page, older than any pin. */
+  /** Adds `slot` as the oldest version of its page, with the version number 0. */
   linkOldest(slot: number): void {
     const head = this.head(this.page(slot));
     if (head === 0) {

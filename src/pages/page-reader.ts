@@ -20,8 +20,8 @@ export class PageReader implements State {
   #holds = 0;
 
   /**
-   * `number` comes from `PageVersions.readers.add()`. Each reader needs its own, and its own
-   * `base`.
+   * `number` identifies the reader, and comes from `PageVersions.readers.add()`. Readers must not
+   * share a `number` or a `base`.
    */
   constructor(share: SharedPages, number: number, base: BaseFile) {
     this.#pin = new ReaderPin(share.control, number);
@@ -39,8 +39,9 @@ export class PageReader implements State {
   }
 
   /**
-   * Pins the newest committed state, or `at`, which the owner keeps pinned meanwhile. Returns its
-   * version. A nested `begin` keeps the state of the outer call.
+   * Starts a read, and returns the database version that it sees. That is the newest committed
+   * version, or `at` if given. The thread that owns the `PageVersions` must keep `at` pinned until
+   * the read ends. A nested `begin` sees the same version as the outer call.
    */
   begin(at?: State): number {
     if (this.#holds++ === 0) {
@@ -58,21 +59,22 @@ export class PageReader implements State {
    * Copies `length` bytes at `offset` of the database to position `at` of the buffer `into`. They
    * must all be within one page.
    *
-   * @throws {QuorliteError} `timeout` when the state is no longer kept
+   * @throws {QuorliteError} `timeout` if the version being read has been discarded
    * @throws {DamagedPage}
    */
   read(offset: number, length: number, into: Uint8Array, at: number): void {
     try {
       this.#view.read(offset, length, into, at);
     } catch (error) {
-      // If the pin was revoked, the page may have been overwritten: report that instead.
+      // If this reader's snapshot was discarded, the error may only mean that the page has been
+      // overwritten. In that case, report the lost snapshot instead.
       this.#check();
       throw error;
     }
     this.#check();
   }
 
-  /** A file for a connection that reads. Each of its transactions sees one state. */
+  /** Opens the database file for a read-only connection. Each transaction sees one snapshot. */
   open(heap: Heap): ReaderFile {
     return new ReaderFile(heap, this);
   }

@@ -1,31 +1,31 @@
 /**
- * The checksum of each page of `main.db`, in shared memory. One thread, the owner, changes them
- * together with the file; any thread checks what it reads.
+ * The checksum of each page of `main.db`, in shared memory. One thread, the owner, updates the
+ * checksums when it writes to the file. Every thread uses them to verify the pages that it reads.
  *
- * A checksum is the CRC-32 of the page in its in-memory form (`first-page.ts`): replicas
- * with the same content have the same checksums.
+ * A checksum is the CRC-32 of the page in its in-memory form. That form has no node-specific header
+ * bytes (`first-page.ts`), so replicas with the same content have the same checksums.
  *
- * While the owner writes to the file, between `begin` and `end`, a page that was just read and its
- * checksum may not match. Both calls increment `moment`, so it is odd in between: a reader that
- * finds a mismatch retries, unless `moment` was even and unchanged during its read.
+ * While the owner writes to the file, a page and its checksum may briefly disagree. A sequence lock
+ * detects this: `begin` and `end` each increment `writeSequence`, so it is odd during a write. A
+ * reader that finds a mismatch retries, unless the counter was even and unchanged during its read.
  */
 import { checksum } from '../storage/crc.ts';
 import { type FirstPage, fromDisk } from './first-page.ts';
 import { PAGES_MAX } from './page-index.ts';
 
-const MOMENT = 0;
+const WRITE_SEQUENCE = 0;
 const GENERATION = 1;
 const PAGE_COUNT = 2;
 const STAMP = 3;
 const FORMATS = 4;
 const COUNTER = 5;
 const VALID_FOR = 6;
-/** The checksum of page n is the word at `SUMS + n`. */
+/** The checksum of page n is the 32-bit integer at index `SUMS + n` of the shared buffer. */
 const SUMS = 7;
 
 /** Page checksums, and the other metadata that a thread needs to read `main.db`. */
 export class PageSums {
-  /** Can be posted to other threads. */
+  /** The shared memory that holds the checksums. It can be posted to other threads. */
   readonly buffer: SharedArrayBuffer;
   #words: Uint32Array;
 
@@ -34,11 +34,11 @@ export class PageSums {
     this.#words = new Uint32Array(buffer, 0, buffer.byteLength / 4);
   }
 
-  get moment(): number {
-    return Atomics.load(this.#words, MOMENT);
+  get writeSequence(): number {
+    return Atomics.load(this.#words, WRITE_SEQUENCE);
   }
 
-  /** Changes whenever `main.db` is replaced, and is odd during the replacement. */
+  /** A counter that increases when `main.db` is replaced. It is odd during the replacement. */
   get generation(): number {
     return Atomics.load(this.#words, GENERATION);
   }
@@ -66,7 +66,7 @@ export class PageSums {
     return (page !== 1 || fromDisk(bytes, this.firstPage)) && checksum(bytes) === this.get(page);
   }
 
-  // Only the owner thread may use the members below.
+  // Only the thread that writes `main.db` may use the members below.
 
   set pageCount(pages: number) {
     this.#reserve(pages);
@@ -87,12 +87,12 @@ export class PageSums {
 
   /** Signals to readers that the file is about to change. */
   begin(): void {
-    Atomics.add(this.#words, MOMENT, 1);
+    Atomics.add(this.#words, WRITE_SEQUENCE, 1);
   }
 
   /** Signals to readers that the file and the checksums match again. */
   end(): void {
-    Atomics.add(this.#words, MOMENT, 1);
+    Atomics.add(this.#words, WRITE_SEQUENCE, 1);
   }
 
   /** Copies the checksums of `other` for pages `from` up to but not including `until`. */
@@ -102,14 +102,15 @@ export class PageSums {
     this.#words.set(other.#words.subarray(SUMS + from, SUMS + until), SUMS + from);
   }
 
-  /** The bytes of the checksums of pages `from` up to but not including `until`. */
+  /** Returns a byte view of the checksums for pages `from` up to but not including `until`. */
   bytes(from: number, until: number): Uint8Array {
     this.#reserve(until - 1);
     return new Uint8Array(this.buffer, 4 * (SUMS + from), 4 * (until - from));
   }
 
   /**
-   * Takes over the checksums and metadata of `next`. Those up to page `known` are already equal.
+   * Copies the checksums and metadata from `next`. Skips the first `known` pages, whose checksums
+   * must already be up to date.
    */
   adopt(next: PageSums, known: number): void {
     this.copy(next, known + 1, next.pageCount + 1);
@@ -118,8 +119,8 @@ export class PageSums {
   }
 
   /**
-   * Switches to a new `main.db` with the checksums `next`. Other threads cannot read pages until
-   * `then` returns; `then` must revoke the pins on the old state.
+   * Switches to the checksums `next` after `main.db` was replaced. Other threads cannot read the
+   * file until the callback `then` returns, so it can safely invalidate reads of the old database.
    */
   replace(next: PageSums, then: () => void): void {
     Atomics.add(this.#words, GENERATION, 1);

@@ -9,13 +9,16 @@ export interface ViewSources {
   readonly base: BaseFile;
 }
 
-/** A view calls `enter` before it looks up a page, and `leave` after it has copied the page. */
+/**
+ * Keeps a page's memory from being reused while a reader copies it. The reader calls `enter` before
+ * it looks up the page, and `leave` after it has copied the page.
+ */
 export interface LookupGuard {
   enter(page: number): void;
   leave(): void;
 }
 
-/** The thread that owns the index needs no guard: nothing changes during its lookups. */
+/** A guard that does nothing, for the only thread that changes the page index. */
 export const NO_GUARD: LookupGuard = { enter: () => {}, leave: () => {} };
 
 /** The database as of one version. The caller must keep that version pinned. */
@@ -43,12 +46,13 @@ export class PageView {
   read(offset: number, length: number, into: Uint8Array, at: number): void {
     if (this.#copy(offset, length, into, at)) return;
     const damage = this.#readBase(offset, length, into, at);
-    // Before a checkpoint overwrites a page of main.db, it copies the old version to memory for its
-    // readers. So the bytes from the file are valid only if memory still has no version.
+    // Check memory again, because a checkpoint may have overwritten the page in main.db meanwhile.
+    // A checkpoint first copies the old content to memory, so the bytes from the file are valid
+    // only if the page is still not in memory.
     if (!this.#copy(offset, length, into, at) && damage !== null) throw damage;
   }
 
-  /** False if neither memory nor the temporary file has the page. */
+  /** Copies part of a page from memory or the temporary file. Returns false if neither has it. */
   #copy(offset: number, length: number, into: Uint8Array, at: number): boolean {
     const page = pageOf(offset);
     this.#guard.enter(page);
@@ -84,7 +88,7 @@ export class PageView {
   }
 }
 
-/** The page that the byte `offset` of the file lies in. */
+/** Returns the number of the page that contains the file offset `offset`. */
 export function pageOf(offset: number): number {
   return Math.floor(offset / PAGE_BYTES) + 1;
 }

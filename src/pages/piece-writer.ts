@@ -15,7 +15,7 @@ const APPEND_BYTES_MAX = PAGE_BYTES + 64;
  */
 export const SYNC_EVERY_BYTES: number = 8 * 1024 * 1024;
 
-/** Pool of unused buffers, because many databases write only a few pages each. */
+/** Write buffers kept for reuse, so that each small checkpoint need not allocate its own. */
 const spares: Uint8Array[] = [];
 const SPARES_MAX = 4;
 
@@ -66,7 +66,7 @@ export class PieceWriter {
     yield synced(this.#file);
   }
 
-  /** Writes the rest and makes all of it durable. */
+  /** Writes any buffered bytes, and syncs the file. */
   *finish(): Task<void> {
     if (this.#length > 0) yield* this.flush();
     yield synced(this.#file);

@@ -1,24 +1,28 @@
 import type { Readers, State } from './readers.ts';
 
-/** Keeps a state readable until released. Its version and page count can be sent to any thread. */
+/**
+ * Keeps one version of the database readable until `release` is called. To read that version on
+ * another thread, send it the pin's `version` and `pageCount`.
+ */
 export interface Pin extends State {
   release(): void;
 }
 
 /**
- * Tracks the visible states: the committed one, and those pinned by readers or the owner thread.
+ * Tracks the database versions that must stay readable: the newest committed one, and every version
+ * that a thread has pinned.
  */
 export class Pins {
   readonly #readers: Readers;
   readonly #owned = new Set<State>();
-  /** The states that `collect` found, sorted by version. */
+  /** The database versions in use at the last call of `collect`, oldest first. */
   readonly #states: State[] = [];
 
   constructor(readers: Readers) {
     this.#readers = readers;
   }
 
-  /** Pins a state for the thread that owns the index. Such a pin is never revoked. */
+  /** Pins a database version for this thread. Unlike a reader's pin, it is never revoked. */
   pin({ version, pageCount }: State): Pin {
     const pin = { version, pageCount, release: () => void this.#owned.delete(pin) };
     this.#owned.add(pin);
@@ -37,7 +41,7 @@ export class Pins {
     return false;
   }
 
-  /** Rebuilds the list of pinned states. */
+  /** Rebuilds the list of database versions that are in use. */
   collect(committed: State): void {
     this.#states.length = 0;
     this.#add(committed);
@@ -50,8 +54,8 @@ export class Pins {
   }
 
   /**
-   * The oldest pinned version from `from` up to but not including `until` whose database has the
-   * page `page`; -1 if there is none.
+   * Returns the oldest pinned version in the range [`from`, `until`) in which the database is large
+   * enough to contain `page`. Returns -1 if there is none.
    */
   find(page: number, from: number, until: number): number {
     for (const { version, pageCount } of this.#states) {

@@ -12,8 +12,8 @@ export interface PrunerOptions {
 }
 
 /**
- * Frees committed page versions that no reader can see any more. It keeps at most one version of a
- * page per pinned state, regardless of the pin's age and the number of later commits.
+ * Frees committed page versions that no reader can see any more. Each pinned database version
+ * retains at most one version of each page, however many commits follow it.
  */
 export class Pruner {
   readonly pins: Pins;
@@ -22,7 +22,10 @@ export class Pruner {
   readonly #slots: Slots;
   readonly #quarantine: Quarantine;
   #committed: State = { version: 0, pageCount: 0 };
-  /** Pages with an old version, keyed by the oldest pin that sees that version. */
+  /**
+   * Maps a pinned database version to the pages whose old content is kept for it. If several pins
+   * need the same content, the page is listed under the oldest.
+   */
   readonly #held = new Map<number, number[]>();
 
   constructor({ index, readers, slots }: PrunerOptions) {
@@ -33,13 +36,13 @@ export class Pruner {
     this.#quarantine = new Quarantine(readers, (slot) => slots.free(slot));
   }
 
-  /** Sets the committed state, and refreshes the list of pins. */
+  /** Records the newest committed version, and refreshes the list of pinned versions. */
   observe(committed: State): void {
     this.#committed = committed;
     this.pins.collect(committed);
   }
 
-  /** Frees versions of `page` that no pin sees, as of the last `observe`. */
+  /** Frees the versions of `page` that no reader needs. Uses the pins that `observe` last found. */
   prune(page: number): void {
     const index = this.#index;
     const { version: committed, pageCount } = this.#committed;
@@ -52,14 +55,16 @@ export class Pruner {
       const pin = this.pins.find(page, version, until);
       if (pin === -1) this.remove(slot);
       else {
-        // The newest version needs no tracking: it is pruned when a newer one is committed.
+        // Remember to prune this page again when the pin is released. That is unnecessary for the
+        // page's current version, which is pruned when a commit replaces it.
         if (until !== Number.POSITIVE_INFINITY || page > pageCount) this.#hold(page, slot, pin);
         oldest = slot;
       }
       until = version;
       slot = older;
     }
-    // Drop a version that main.db also has: reading it from the temporary file is no faster.
+    // Remove the oldest version from the temporary file if main.db has the same content. Reading it
+    // from main.db is just as fast.
     if (oldest !== 0 && !this.#slots.isMemory(oldest) && index.isSaved(oldest)) {
       this.remove(oldest);
     }
@@ -71,7 +76,7 @@ export class Pruner {
     this.retire(slot);
   }
 
-  /** Like `remove`, for a slot that is already unlinked from the index. */
+  /** Frees a slot that is already unlinked from the index, as soon as no reader is using it. */
   retire(slot: number): void {
     this.#quarantine.add(slot, this.#index.page(slot));
     this.#index.setPage(slot, 0);
@@ -93,8 +98,9 @@ export class Pruner {
   }
 
   /**
-   * Revokes the readers' pins on the oldest state that keeps old versions alive. Skips states that
-   * the owner thread has pinned. Returns false if there is no such state.
+   * Frees space by revoking the oldest pin that retains old pages, which makes its readers fail.
+   * Skips database versions that this thread has pinned too, because their pages must stay anyway.
+   * Returns false if there is nothing to revoke.
    */
   revokeOldest(): boolean {
     let oldest = Number.POSITIVE_INFINITY;
@@ -109,8 +115,8 @@ export class Pruner {
   }
 
   /**
-   * Revokes the readers' pins on all states before `version`. Throws `reason` instead if the owner
-   * thread has pinned such a state.
+   * Makes all reads of database versions older than `version` fail. If this thread has pinned such
+   * a version, throws `reason` instead, because that pin cannot be revoked.
    */
   revokeBefore(version: number, reason: Error): void {
     if (this.pins.isOwnedBefore(version)) throw reason;

@@ -1,7 +1,10 @@
 import type { Readers } from './readers.ts';
 
-/** Number of checks after which `forceFree` revokes pins. A lookup normally takes microseconds. */
-const LOOKS_MAX = 1000;
+/**
+ * How often `forceFree` polls for readers to finish their page lookups, before it makes their reads
+ * fail. A lookup normally takes microseconds.
+ */
+const POLLS_MAX = 1000;
 
 /**
  * Slots that were removed from the index while a reader may have been copying from them. A slot is
@@ -25,7 +28,7 @@ export class Quarantine {
     this.#pages.push(page);
   }
 
-  /** Frees the slots that no reader can be looking at. */
+  /** Frees each slot whose page no reader is currently looking up. */
   release(): void {
     const count = this.#slots.length;
     if (count === 0) return;
@@ -43,10 +46,10 @@ export class Quarantine {
     this.#pages.length = kept;
   }
 
-  /** Frees all slots. Readers that do not end their lookups in time lose their pins. */
+  /** Frees all slots. If a reader does not finish its page lookup in time, its read fails. */
   forceFree(): void {
-    for (let looks = 1; this.#slots.length > 0; looks++) {
-      if (looks % LOOKS_MAX === 0) this.#readers.revokeLookups(this.#pages);
+    for (let polls = 1; this.#slots.length > 0; polls++) {
+      if (polls % POLLS_MAX === 0) this.#readers.revokeLookups(this.#pages);
       this.release();
     }
   }

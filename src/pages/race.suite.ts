@@ -1,6 +1,7 @@
 /**
- * Self-describing pages, so that a reader can verify each page that it reads. An entry's version
- * determines which pages it changes and the resulting page count.
+ * Generates test pages that contain their own page number and version, so that a reader can verify
+ * each page that it reads. The pages that a log entry changes, and the resulting page count, are
+ * computed from the entry's version.
  */
 import { parentPort, workerData } from 'node:worker_threads';
 
@@ -30,18 +31,21 @@ export interface RaceReport {
   readonly wrong: readonly string[];
 }
 
-/** The first version has all pages. */
+/** The initial version of the test database. Its log entry writes every page. */
 export const FIRST_VERSION = 1;
 
 const WORDS = PAGE_BYTES / 4;
 const PAGE_COUNT_WORD = 7;
 
-/** Pages of the database as of `version`. */
+/** Returns the number of pages that the test database has at `version`. */
 export function pageCountAt(version: number): number {
   return 40 + (mix(Math.floor(version / 50), 1) % 100);
 }
 
-/** Makes the body of the entry `version`. `attempt` tells entries of one version apart. */
+/**
+ * Generates log entry bodies. The page content depends on `attempt`, so that an entry differs from
+ * a discarded one with the same version.
+ */
 export class RaceBodies {
   readonly #memory = new SharedArrayBuffer(2 * PAGE_BYTES);
   readonly #words = new Int32Array(this.#memory, PAGE_BYTES);
@@ -61,7 +65,7 @@ export class RaceBodies {
   }
 }
 
-/** What is wrong with the content of `page` as of `version`; null if nothing is. */
+/** Checks the content of `page` at `version`. Returns a description of the problem, or null. */
 export function judge(words: Int32Array, page: number, version: number): string | null {
   let expected = version;
   while (!isChanged(page, expected)) expected--;
@@ -73,7 +77,7 @@ export function judge(words: Int32Array, page: number, version: number): string 
     );
   }
   const pattern = words[2];
-  // Sample the words, including the last: checking all would take longer than reading the page.
+  // Check only a sample of the page's content. Checking all of it would take longer than the read.
   for (let i = WORDS - 1; i > PAGE_COUNT_WORD; i -= 31) {
     if (words[i] !== pattern) return `page ${page} at version ${version} has inconsistent bytes`;
   }

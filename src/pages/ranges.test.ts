@@ -17,7 +17,7 @@ const page = fc
   .map((runs) => Buffer.concat(runs.map(([length, byte]) => Buffer.alloc(length, byte))))
   .map((bytes) => Buffer.concat([bytes, Buffer.alloc(PAGE_BYTES)]).subarray(0, PAGE_BYTES));
 
-/** Bytes to overwrite. */
+/** Generates edits to a page, each an offset and the bytes to write there. */
 const edits = fc.array(fc.tuple(fc.nat(PAGE_BYTES - 1), fc.uint8Array({ maxLength: 40 })));
 
 function difference(): { ranges: Uint8Array; isDifferent: boolean } {
@@ -53,7 +53,7 @@ test('applyRanges() turns the old page into the new one, and is idempotent', () 
   fc.assert(property, { numRuns: 300 });
 });
 
-test('RangeWriter takes little more than a page for any pattern of changes', () => {
+test('RangeWriter outputs at most a page plus 64 bytes for any pattern of changes', () => {
   for (let length = 1; length < 10; length++) {
     for (let gap = 0; gap < 10; gap++) {
       pages.fill(0, 0, 2 * PAGE_BYTES);

@@ -13,10 +13,16 @@
 
 import { PAGE_BYTES } from './base-file.ts';
 
-/** Upper bound on the output for one page: a range header costs less than the gap it skips. */
+/**
+ * Maximum encoded size of one page's changes. It is barely more than a page, because each range
+ * header after the first is no longer than the unchanged bytes that it skips.
+ */
 const ADDED_BYTES_MAX = PAGE_BYTES + 64;
 
-/** This many unchanged bytes end a range. Including a shorter gap is cheaper than a new range. */
+/**
+ * A run of this many unchanged bytes ends a changed range. Shorter runs are included in the range,
+ * because that costs about as little as the header of a new range.
+ */
 const GAP_MIN = 4;
 
 const WORD_BYTES = 8;
@@ -31,10 +37,11 @@ export class RangeWriter {
   length = 0;
   readonly #memory: Buffer;
   readonly #words: BigInt64Array;
-  /** Not a Buffer, because `Buffer.slice` does not copy. */
+  /** The encoded bytes. This is not a Buffer, because `take` needs a `slice` that makes a copy. */
   #output = new Uint8Array(2 * ADDED_BYTES_MAX);
-  /** Offset of the new page in memory, and the end of its last written range. */
+  /** Offset in memory of the page being encoded. */
   #page = 0;
+  /** Offset within the page at which the last encoded range ended. */
   #written = 0;
 
   constructor(memory: SharedArrayBuffer) {

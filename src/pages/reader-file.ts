@@ -4,10 +4,11 @@ import type { PageReader } from './page-reader.ts';
 import { READER_SETTINGS } from './settings.ts';
 
 /**
- * Offsets of the change counter and the version-valid-for number in page 1. SQLite drops its cache
- * when the counter changes, so this file reports the state's version in both.
+ * Offset of the change counter in SQLite's file header. Reads return the database version in this
+ * field, so that SQLite drops its page cache whenever the version changes.
  */
 const COUNTER_AT = 24;
+/** Offset of the header's version-valid-for number, which must equal the change counter. */
 const VALID_FOR_AT = 92;
 
 /** A read-only database file that does not change during a transaction. */
@@ -80,7 +81,10 @@ export class ReaderFile implements VirtualFile {
     return length;
   }
 
-  /** Writes the version to `at`, if that is within the bytes that were read. */
+  /**
+   * Writes the database version to the heap address `at`. Does nothing if that address is outside
+   * SQLite's read buffer, which is the `length` bytes at `to`.
+   */
   #putVersion(at: number, to: number, length: number): void {
     if (at < to || at + 4 > to + length) return;
     const { bytes } = this.#heap;

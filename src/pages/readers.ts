@@ -1,20 +1,21 @@
 /**
- * How readers on any thread and the owner of the page index agree, without locks, on what may be
- * freed. Everything here is 32-bit words read and written with `Atomics`, and plain doubles that
- * such a word guards.
+ * A lock-free protocol that tells the *owner*, the thread that changes the page index, which pages
+ * readers on other threads still need. The shared memory holds 32-bit words, which are accessed
+ * with `Atomics`, and doubles, each of which is guarded by one of those words.
  *
- * **Pins.** A commit writes the new state into the next cell of a ring, and then the number of that
- * commit into the word TICKET. A reader copies the state that TICKET points to into its cache line,
- * stores the number of its transaction beside it, and looks at TICKET again. If that is unchanged,
- * every later commit sees the pin before it frees anything. Otherwise the reader starts again.
+ * **Pins.** A pin keeps one database version readable. On each commit, the owner writes the new
+ * version and page count into a ring buffer, and then increments the commit counter TICKET. A
+ * reader copies the newest ring entry into its own cache line, stores its transaction number there,
+ * and reads TICKET again. If TICKET is unchanged, every later commit will see the pin before it
+ * frees anything. Otherwise the reader retries.
  *
- * **Lookups.** Before a reader looks for a page in the index, it stores the page's number in its
- * word LOOKUP, and 0 after it has copied the page. A slot that was unlinked can be used again once
- * no reader is seen looking for its page.
+ * **Lookups.** Before a reader looks up a page in the index, it stores the page number in its
+ * LOOKUP field. It clears the field after copying the page. The owner reuses an unlinked slot only
+ * when no reader is looking up that slot's page.
  *
- * **Revocation.** The owner can revoke a pin: it replaces the transaction's number by 0. The reader
- * compares that number after each page that it copied, and drops the copy if it differs. So the
- * reader never uses a page that was freed or overwritten after the revocation.
+ * **Revocation.** The owner revokes a pin by setting the reader's transaction number to 0. The
+ * reader checks that number after copying each page, and discards the copy if it has changed. So
+ * the reader never uses a page that was freed or overwritten after the revocation.
  */
 
 import { assert } from '../base/assert.ts';
@@ -30,7 +31,7 @@ export function plainState({ version, pageCount }: State): State {
   return { version, pageCount };
 }
 
-/** Maximum readers of one database: reading threads plus states kept for read transactions. */
+/** Maximum readers of one database. Each reader thread and each open read transaction counts. */
 const READERS_MAX = 128;
 
 /** Each reader has its own 64-byte cache line, to avoid false sharing. */
@@ -39,21 +40,27 @@ const LINE_WORDS = LINE_BYTES / 4;
 const LINE_DOUBLES = LINE_BYTES / 8;
 
 /**
- * Cache line 0 holds the number of the latest commit (the ticket). Lines 1 and 2 hold a ring of
- * recent states, each a cell of two doubles.
+ * Layout of the shared buffer. Cache line 0 holds the commit counter, `TICKET`. Lines 1 and 2 hold
+ * a ring buffer with the version and page count of recent commits. One line per reader follows.
  */
 const TICKET = 0;
 const CELLS = 8;
 const FIRST_CELL = LINE_DOUBLES;
 const FIRST_READER = 3;
 
-/** Layout of a reader's cache line: two words, followed by two doubles. */
+/**
+ * Layout of a reader's cache line. `TRANSACTION` and `LOOKUP` are indexes of 32-bit integers.
+ * `VERSION` and `PAGE_COUNT` are indexes of doubles.
+ */
 const TRANSACTION = 0;
 const LOOKUP = 1;
 const VERSION = 1;
 const PAGE_COUNT = 2;
 
-/** The owner thread's side of the protocol. `control` is posted to the reader threads. */
+/**
+ * Tracks the readers of a database and the versions that they have pinned. It runs on the thread
+ * that owns the page index, and shares the buffer `control` with the reader threads.
+ */
 export class Readers {
   readonly control: SharedArrayBuffer = new SharedArrayBuffer(
     (FIRST_READER + READERS_MAX) * LINE_BYTES,
@@ -80,7 +87,7 @@ export class Readers {
     Atomics.store(this.#words, line * LINE_WORDS + LOOKUP, 0);
   }
 
-  /** Publishes `state` as the state that new transactions read. */
+  /** Publishes the database version that new read transactions will see. */
   publish({ version, pageCount }: State): void {
     const ticket = (Atomics.load(this.#words, TICKET) + 1) | 0;
     const cell = cellOf(ticket);
@@ -89,7 +96,7 @@ export class Readers {
     Atomics.store(this.#words, TICKET, ticket);
   }
 
-  /** Calls `take` with the state that each reader has pinned. */
+  /** Calls `take` with the version and page count that each active reader has pinned. */
   forEachPin(take: (version: number, pageCount: number) => void): void {
     for (const number of this.#numbers) {
       const line = lineOf(number);
@@ -97,7 +104,7 @@ export class Readers {
       if (transaction === 0) continue;
       const version = this.#doubles[line * LINE_DOUBLES + VERSION] ?? 0;
       const pageCount = this.#doubles[line * LINE_DOUBLES + PAGE_COUNT] ?? 0;
-      // The reader's transaction has ended. Its next one will see the newest commit.
+      // Skip the reader if its transaction ended just now. Its next one sees the newest commit.
       if (Atomics.load(this.#words, line * LINE_WORDS + TRANSACTION) !== transaction) continue;
       take(version, pageCount);
     }
@@ -111,7 +118,7 @@ export class Readers {
       const transaction = Atomics.load(this.#words, word);
       const version = this.#doubles[line * LINE_DOUBLES + VERSION] ?? 0;
       if (transaction === 0 || version < from || version > to) continue;
-      // If this fails, the transaction has just ended.
+      // If the exchange fails, the transaction has just ended, so there is nothing to revoke.
       Atomics.compareExchange(this.#words, word, transaction, 0);
     }
   }
@@ -133,22 +140,22 @@ export class Readers {
       const word = lineOf(number) * LINE_WORDS;
       const transaction = Atomics.load(this.#words, word + TRANSACTION);
       if (!pages.includes(Atomics.load(this.#words, word + LOOKUP))) continue;
-      // If this fails, the transaction has just ended, and its lookup with it.
+      // If the exchange fails, the transaction has just ended, so there is nothing to revoke.
       Atomics.compareExchange(this.#words, word + TRANSACTION, transaction, 0);
     }
   }
 }
 
 /**
- * A state that is kept between reads, as long as memory allows. A read is valid only if `isHeld` is
- * still true after the read.
+ * A database snapshot that is kept across several reads. It may be discarded when space runs out,
+ * so a read is valid only if `isHeld` is still true afterwards.
  */
 export interface KeptState extends State {
   readonly isHeld: boolean;
   release(): void;
 }
 
-/** One reader's side of the protocol, on its own thread. `number` is from `Readers.add`. */
+/** Lets one reader, on any thread, pin a database version. `number` comes from `Readers.add`. */
 export class ReaderPin implements State {
   version = 0;
   pageCount = 0;
@@ -165,7 +172,10 @@ export class ReaderPin implements State {
     this.#line = lineOf(number);
   }
 
-  /** Pins the newest committed state, or `at`, which the owner has pinned and keeps pinned. */
+  /**
+   * Pins the newest committed version, or `at` if given. The thread that owns the page index must
+   * already have pinned `at`, and must keep it pinned.
+   */
   begin(at?: State): void {
     const words = this.#words;
     let ticket;
@@ -210,7 +220,7 @@ function lineOf(number: number): number {
   return FIRST_READER + number;
 }
 
-/** Returns the index, in doubles, of the cell that holds the state of the commit `ticket`. */
+/** Returns the ring buffer position of commit number `ticket`, as a Float64Array index. */
 function cellOf(ticket: number): number {
   return FIRST_CELL + 2 * (ticket & (CELLS - 1));
 }

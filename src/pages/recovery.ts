@@ -20,8 +20,8 @@ export type Recovered =
 const PAGES_PER_TURN = 64;
 
 /**
- * Finds the state in a directory, and finishes the checkpoint or installation that a crash
- * interrupted, if it was committed. Files of an unusable state stay as they are.
+ * Opens the database files in `directory`. If a crash interrupted a checkpoint or snapshot install
+ * after its commit point, this completes it. Unusable files are left in place.
  *
  * @throws {QuorliteError} `wrong-version` if release 0.1 wrote the directory
  */
@@ -29,14 +29,14 @@ export function* recover(directory: StateDirectory): Task<Recovered> {
   const hasState = directory.exists('main.state');
   if (!directory.exists('main.db')) {
     if (hasState) return { kind: 'unusable', reason: 'main.db is missing' };
-    yield* removeRemains(directory);
+    yield* removeLeftovers(directory);
     return { kind: 'missing' };
   }
   const main = directory.open('main.db');
   try {
     const state = yield* findState(directory, main);
     checkMain(main, state.sums);
-    yield* removeRemains(directory);
+    yield* removeLeftovers(directory);
     return { kind: 'found', state, main };
   } catch (error) {
     main.close();
@@ -49,13 +49,19 @@ export function* recover(directory: StateDirectory): Task<Recovered> {
   }
 }
 
-/** Returns the state that matches `main`: `main.state.next` if committed, else `main.state`. */
+/**
+ * Loads the state file that describes `main.db`. That is `main.state.next` if an interrupted
+ * checkpoint had already committed, and `main.state` otherwise.
+ */
 function* findState(directory: StateDirectory, main: DiskFile): Task<StoredState> {
   const next = yield* load(directory, 'main.state.next');
   const last = yield* load(directory, 'main.state');
   if (!(next instanceof Error)) {
     const sums = last instanceof Error ? new PageSums() : last.sums;
-    if ((yield* redoLog(directory, next.sums, { main, sums })) || isOf(main, next.sums)) {
+    if (
+      (yield* redoLog(directory, next.sums, { main, sums })) ||
+      matchesCheckpoint(main, next.sums)
+    ) {
       yield* checkChanges(directory, main, { sums, next: next.sums });
       yield synced(main);
       yield directory.synced();
@@ -86,7 +92,10 @@ function* load(
   }
 }
 
-/** Moves the pages of a committed WAL into `main.db`. Returns false if `next` has no WAL. */
+/**
+ * Copies the WAL of an interrupted checkpoint into `main.db`. Returns false if there is no WAL, or
+ * if it does not belong to the checkpoint that `next` describes.
+ */
 function* redoLog(directory: StateDirectory, next: PageSums, live: LiveFile): Task<boolean> {
   if (!directory.exists('main.db-wal')) return false;
   const log = directory.open('main.db-wal');
@@ -99,8 +108,8 @@ function* redoLog(directory: StateDirectory, next: PageSums, live: LiveFile): Ta
   }
 }
 
-/** Whether page 1 of `main` matches `sums`. */
-function isOf(main: DiskFile, sums: PageSums): boolean {
+/** Whether `main.db` belongs to the checkpoint that has the checksums `sums`. */
+function matchesCheckpoint(main: DiskFile, sums: PageSums): boolean {
   try {
     checkMain(main, sums);
     return true;
@@ -110,14 +119,14 @@ function isOf(main: DiskFile, sums: PageSums): boolean {
   }
 }
 
-/** Checks the file size and page 1, whose stamp identifies the checkpoint. */
+/** Throws if `main.db` is too short, or if its page 1 is damaged or from another checkpoint. */
 function checkMain(main: DiskFile, sums: PageSums): void {
   const { pageCount } = sums;
   if (pageCount > 0) new StoredPages(main, sums).read(1, new Uint8Array(PAGE_BYTES), 0);
   if (main.size() < pageCount * PAGE_BYTES) throw new DamagedPage(pageCount);
 }
 
-/** Verifies the checksum of each page that differs between the previous and the next state. */
+/** Verifies the checksum of each page that the interrupted checkpoint changed. */
 function* checkChanges(
   directory: StateDirectory,
   main: DiskFile,
@@ -134,7 +143,7 @@ function* checkChanges(
 }
 
 /** Removes files left by an interrupted checkpoint, or by a sqlite3 shell that opened `main.db`. */
-function* removeRemains(directory: StateDirectory): Task<void> {
+function* removeLeftovers(directory: StateDirectory): Task<void> {
   if (directory.isSettled) return;
   directory.remove(['main.state.next', 'main.db.tmp', 'main.db-wal.tmp']);
   directory.remove(['main.db-wal', 'main.db-shm', 'main.db-journal']);

@@ -1,6 +1,6 @@
 /**
- * Settings of SQLite that page versions rely on. A connection executes `text` once, right after it
- * was opened; from then on its file refuses any other value.
+ * SQLite settings that page versioning relies on. `text` holds the PRAGMA statements, which a
+ * connection must run right after opening. The virtual file rejects PRAGMAs that set other values.
  */
 export interface FixedSettings {
   readonly text: string;
@@ -10,14 +10,17 @@ export interface FixedSettings {
 
 const COMMON: Readonly<Record<string, readonly string[]>> = {
   page_size: ['4096'],
-  // Writing pages before the commit is safe, because they only go to a draft.
+  // SQLite may write pages before it commits. That is safe, because readers do not see them yet.
   cache_spill: ['on', 'true', 'yes'],
   // No sync is needed: the Raft log provides durability.
   synchronous: ['off', '0', 'false', 'no'],
   temp_store: ['memory', '2', 'file', '1'],
 };
 
-/** Settings of the write connection. It keeps its cache, because it is the only writer. */
+/**
+ * Settings of the write connection. It is the only writer, so it can use exclusive locking, which
+ * lets SQLite keep its page cache between transactions.
+ */
 export const WRITER_SETTINGS: FixedSettings = fix({
   ...COMMON,
   locking_mode: ['exclusive'],
@@ -28,14 +31,17 @@ export const WRITER_SETTINGS: FixedSettings = fix({
 /** Settings of a `DetachedWriter`. Long transactions keep journals and temporary data in files. */
 export const DETACHED_SETTINGS: FixedSettings = fix({
   ...COMMON,
-  // Before each transaction SQLite checks whether the file was changed.
+  // In this mode, SQLite checks before each transaction whether the file has changed.
   locking_mode: ['normal'],
   journal_mode: ['truncate'],
-  // Other values are allowed because briefly changing this setting drops all temporary objects.
+  // `memory` is allowed too, because we briefly switch to it to drop all temporary objects.
   temp_store: ['file', '1', 'memory', '2'],
 });
 
-/** Settings of read connections. Each transaction locks the file, and so pins a state. */
+/**
+ * Settings of read connections. With normal locking, SQLite locks the file for each transaction.
+ * The virtual file uses that lock call to pin the newest database version.
+ */
 export const READER_SETTINGS: FixedSettings = fix({ ...COMMON, locking_mode: ['normal'] });
 
 /** Builds `FixedSettings` from the allowed values of each PRAGMA; the first value is applied. */

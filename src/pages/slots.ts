@@ -15,20 +15,26 @@ import type { PageIndex } from './page-index.ts';
 export const SLOT = { zeros: 0, old: 1, new: 2 } as const;
 const FIRST_SLOT = 3;
 
-/** Fraction of memory that is kept free, because an evicted page may not be reusable at once. */
+/**
+ * Fraction of page memory that is kept free. Evicting only on demand would not be enough, because
+ * an evicted slot cannot be reused while a reader is still copying from it.
+ */
 const RESERVE = 1 / 8;
 
 /** While free memory is below the reserve, eviction runs once per this many allocations. */
 const TAKES_PER_EVICTION = 16;
 
-/** Maximum bytes truncated from the temporary file at once; a gigabyte takes half a second. */
+/**
+ * The temporary file shrinks by at most this many bytes at a time. Truncation blocks the thread,
+ * for about half a second per gigabyte.
+ */
 const TRIM_BYTES = 67_108_864;
 
 /** Callbacks through which the allocator frees memory. */
 export interface SlotsOwner {
   /** Frees the slots that are no longer needed. */
   reclaim(): void;
-  /** Evicts `slot`, a page of memory, if main.db has the same content. */
+  /** Evicts the page in `slot` if main.db has the same content. Returns whether it did. */
   evict(slot: number): boolean;
   /** Releases the memory slot `slot`, moving its content to the temporary file if necessary. */
   vacate(slot: number): void;
@@ -36,22 +42,24 @@ export interface SlotsOwner {
   forceFree(): void;
 }
 
-/** The slots of one database, or of one transaction. */
+/** Allocates page-sized storage slots for one database, or for one long transaction. */
 export class Slots {
   readonly contents: PageContents;
   readonly #index: PageIndex;
   readonly #owner: SlotsOwner;
-  /** Free slots in memory and in the file. The most recently freed are reused first. */
+  /** Free slots in memory. The most recently freed is reused first. */
   readonly #freeMemory: number[] = [];
+  /** Free slots in the temporary file. */
   readonly #freeSpill: number[] = [];
-  /** The first never-used slot in memory, and the first slot past the end of the file. */
+  /** The first memory slot that has never been used. */
   #memoryEnd: number = FIRST_SLOT;
+  /** The first slot after the used part of the temporary file. */
   #spillEnd: number;
-  /** Clock algorithm: marks the memory slots that were used since `#hand` last passed them. */
+  /** One "recently used" flag per memory slot, for the clock page replacement algorithm. */
   readonly #recent: Uint8Array;
   #hand: number = FIRST_SLOT;
-  /** The next slot to check for a page that can be evicted because main.db has it too. */
-  #evicted: number;
+  /** The slot at which to resume the search for evictable pages that main.db also has. */
+  #evictionCursor: number;
   readonly #reserve: number;
   #takes = 0;
 
@@ -62,22 +70,22 @@ export class Slots {
     this.#owner = owner;
     const { memorySlots } = this.contents;
     this.#spillEnd = memorySlots;
-    this.#evicted = memorySlots;
+    this.#evictionCursor = memorySlots;
     this.#recent = new Uint8Array(memorySlots);
     this.#reserve = Math.ceil(memorySlots * RESERVE);
   }
 
-  /** Pages of memory that are free. */
+  /** Number of free slots in memory. */
   get freeMemory(): number {
     return this.#freeMemory.length + this.contents.memorySlots - this.#memoryEnd;
   }
 
-  /** Pages in the temporary file. */
+  /** Number of pages in the temporary file. */
   get spilled(): number {
     return this.#spillEnd - this.contents.memorySlots - this.#freeSpill.length;
   }
 
-  /** Every slot from 0 up to but not including this one has a record in the index. */
+  /** An upper bound for iterating over slots: every slot in use has a lower number. */
   get end(): number {
     return this.#spillEnd;
   }
@@ -124,9 +132,9 @@ export class Slots {
     return to;
   }
 
-  /** Called after a checkpoint, which makes more pages evictable. */
+  /** Restarts the search for evictable pages. Call it after a checkpoint has saved more pages. */
   onSaved(): void {
-    this.#evicted = FIRST_SLOT;
+    this.#evictionCursor = FIRST_SLOT;
   }
 
   /** Returns the number of the page stored in `slot`. */
@@ -150,17 +158,18 @@ export class Slots {
   }
 
   /**
-   * Evicts pages until the reserve is free: first those saved in main.db, then the least recently
-   * used.
+   * Frees memory until the reserve of free slots is restored. It first evicts pages that main.db
+   * also has, and then moves the least recently used pages to the temporary file.
    */
   #refillReserve(): void {
     const { memorySlots } = this.contents;
     this.#owner.reclaim();
     let missing = this.#reserve - this.freeMemory;
-    for (; this.#evicted < memorySlots && missing > 0; this.#evicted++) {
-      if (this.#recent[this.#evicted] === 0 && this.#owner.evict(this.#evicted)) missing--;
+    for (; this.#evictionCursor < memorySlots && missing > 0; this.#evictionCursor++) {
+      if (this.#recent[this.#evictionCursor] === 0 && this.#owner.evict(this.#evictionCursor))
+        missing--;
     }
-    // Two passes, because the first may find every page recently used.
+    // Allow two passes over the slots, because the first may only clear "recently used" flags.
     for (let step = 0; step < 2 * memorySlots && missing > 0; step++) {
       const slot = this.#hand;
       this.#hand = slot + 1 < memorySlots ? slot + 1 : FIRST_SLOT;

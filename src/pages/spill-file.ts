@@ -7,7 +7,10 @@ import { QuorliteError, messageOf } from '../base/errors.ts';
  * is never synced. It is created by the first write and may be opened by path on any thread.
  */
 export class SpillFile {
-  /** If true, the file is unlinked on creation: only this thread can use it, and it cannot leak. */
+  /**
+   * If true, the file is unlinked right after it is created. Other threads then cannot open it, and
+   * a crash does not leave it behind.
+   */
   isPrivate = false;
   readonly #path: string;
   #descriptor: number | null = null;

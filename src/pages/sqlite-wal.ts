@@ -1,8 +1,9 @@
 import type { DiskFile } from '../storage/disk.ts';
 /**
- * SQLite's write-ahead log, as a checkpoint writes it: one committed transaction
- * (https://www.sqlite.org/fileformat.html#the_write_ahead_log). A plain SQLite that opens
- * `main.db` takes its pages from there, and moves them into `main.db` when it closes.
+ * Writes and reads SQLite's WAL format
+ * (https://www.sqlite.org/fileformat.html#the_write_ahead_log). A checkpoint writes its pages as
+ * one committed transaction. If standard SQLite opens `main.db`, it reads those pages from the WAL,
+ * and moves them into `main.db` when it closes.
  */
 import { PAGE_BYTES } from './base-file.ts';
 import type { PieceWriter } from './piece-writer.ts';
@@ -29,7 +30,7 @@ export class WalWriter {
   #sum1 = 0;
   #sum2 = 0;
 
-  /** `stamp` is used as the salt, which identifies this WAL. */
+  /** Writes the WAL header. Its salt fields hold `stamp`, which identifies the checkpoint. */
   constructor(writer: PieceWriter, stamp: number) {
     this.#writer = writer;
     this.page = this.#frame.subarray(FRAME_HEADER_BYTES);
@@ -45,8 +46,8 @@ export class WalWriter {
   }
 
   /**
-   * Appends `page` as the page `number`. `pageCount` is the database size for the last frame, which
-   * commits, and 0 for all other frames.
+   * Appends a frame with the content of `this.page` for page number `number`. For the last frame,
+   * pass the database size as `pageCount`, which marks the commit. For other frames, pass 0.
    */
   append(number: number, pageCount: number): void {
     this.#view.setUint32(0, number);

@@ -2,7 +2,7 @@ import type { Clock } from '../base/clock.ts';
 import type { Disk, DiskFile } from '../storage/disk.ts';
 import type { Wait } from '../storage/task.ts';
 
-/** The files of a state; see docs/state.md for what each is. */
+/** The files in a database's directory. docs/state.md describes each one. */
 export type StateFileName =
   | 'main.db'
   | 'main.db.tmp'
@@ -13,16 +13,19 @@ export type StateFileName =
   | 'main.state'
   | 'main.state.next';
 
-/** The location of a state on disk. */
+/** The location of a database directory or snapshot file, with the disk and clock to use. */
 export interface StatePlace {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly path: string;
-  /** True if this process closed the state earlier, so it is durable and needs no cleanup. */
+  /**
+   * True if this same process closed the database earlier. No crash has happened since, so opening
+   * it can skip syncing and removing leftover files.
+   */
   readonly isSettled?: boolean;
 }
 
-/** The directory of a database's state. */
+/** The directory that contains a database's files. */
 export class StateDirectory implements StatePlace {
   readonly disk: Disk;
   readonly clock: Clock;

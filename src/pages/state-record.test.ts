@@ -1,4 +1,4 @@
-/** Golden bytes: a change here is a change of format, and needs a new version. */
+/** Tests the exact bytes of `main.state`. If they change, the format needs a new version number. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -20,10 +20,10 @@ const GOLDEN = [
   '04000000 05000000 01000000', // Length of the metadata, index.
   '000102030405060708090a0b0c0d0e0f',
   '02000000 07000000 04030201 08070605 0101 0010', // Pages, stamp, bytes of page 1, page size.
-  '00 00 0100 71756f726c737461', // No cipher, no compression, version, quorlsta.
+  '00 00 0100 71756f726c737461', // No cipher, no compression, version, magic number.
 ];
 
-/** Two pages, the first with the header of a database. */
+/** Returns the checksums and metadata of a sample database with two pages. */
 function someState(): StoredState {
   const sums = new PageSums();
   sums.set(1, 0xabcdef01);

@@ -20,9 +20,9 @@ const RECORD_BYTES = 64;
 const MAGIC = Uint8Array.from([0x71, 0x75, 0x6f, 0x72, 0x6c, 0x73, 0x74, 0x61]); // quorlsta
 const DIGEST_BYTES = 16;
 
-/** Checksums read or written in one go. */
+/** Number of page checksums in one piece, the unit in which they are read and written. */
 const SUMS_PER_PIECE = PAGE_BYTES / 4;
-/** Pieces read in one turn of the event loop: a quarter of a megabyte. */
+/** Number of 4 KiB pieces read per event loop turn. */
 const PIECES_PER_TURN = 64;
 
 /** Data that the state machine stores with a checkpoint. */
@@ -33,13 +33,13 @@ export interface StateFacts {
   readonly metadata: Uint8Array;
 }
 
-/** The digest and metadata of a state, with its index. */
+/** Describes a checkpoint or snapshot: its Raft index, digest and metadata. */
 export interface StateMark extends StateFacts {
-  /** The Raft index of the state. */
+  /** The Raft index of the last log entry that the checkpoint or snapshot includes. */
   readonly index: number;
 }
 
-/** The index, metadata and page checksums of a state, as stored on disk. */
+/** The content of `main.state`: a checkpoint's Raft index, metadata and page checksums. */
 export interface StoredState {
   readonly mark: StateMark;
   readonly sums: PageSums;
@@ -63,7 +63,8 @@ export function* writeState(writer: PieceWriter, { mark, sums }: StoredState): T
 }
 
 /**
- * Reads the trailer at the end of `file`. `hasPages` says whether the pages precede it.
+ * Reads the trailer at the end of `file`. `hasPages` is true for a snapshot file, in which the
+ * database pages precede the trailer, and false for `main.state`.
  *
  * @throws {QuorliteError} `corrupt`, `wrong-version`
  */
@@ -109,7 +110,7 @@ function encodeRecord({ mark, sums }: StoredState): Uint8Array {
   const writer = new ByteWriter(RECORD_BYTES);
   writer.u32(metadata.length).u53(index).raw(digest);
   writer.u32(sums.pageCount).u32(stamp).u32(counter).u32(validFor).u16(formats).u16(PAGE_BYTES);
-  // Neither encrypted nor compressed.
+  // The two zero bytes mean "not encrypted" and "not compressed".
   return writer.u8(0).u8(0).u16(STATE_VERSION).raw(MAGIC).view();
 }
 

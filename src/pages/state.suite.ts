@@ -18,7 +18,7 @@ import type { PinnedVersion, VersionedPages } from './versioned-pages.ts';
 
 export const DIRECTORY = '/data/main';
 
-/** The clock shared by all disks and states of a test file. */
+/** The clock shared by all simulated disks and databases in a test file. */
 export const clock: TestClock = new TestClock();
 
 const root = fs.mkdtempSync(`${os.tmpdir()}/quorlite-pages-`);
@@ -57,7 +57,7 @@ function pagesOf(bytes: Uint8Array): Uint8Array[] {
   );
 }
 
-/** A database that grows, changes here and there, shrinks, and grows again. */
+/** Records versions of a database that grows, has rows updated, shrinks, and grows again. */
 export function someImages(seed: number, versions: number, rows = 3000): Images {
   const random = new Sfc32(seed, 0);
   const insert = (count: number): string =>
@@ -79,7 +79,7 @@ export function someImages(seed: number, versions: number, rows = 3000): Images 
   return record(scripts);
 }
 
-/** A `VersionedPages` that keeps every version, and checks the calls that it receives. */
+/** A test double for `VersionedPages` that keeps every version, and records calls to it. */
 export class RecordedVersions implements VersionedPages {
   committed = 0;
   /** The pages for which `preserve` was called. */
@@ -148,7 +148,7 @@ export function factsOf(version: number): StateFacts {
   };
 }
 
-/** A disk with an empty directory for a state. */
+/** Returns an in-memory disk with an empty database directory. */
 export function stateDisk(): MemoryDisk {
   const disk = new MemoryDisk({ later: (run) => clock.defer(run) });
   disk.makeDirectory(DIRECTORY);
@@ -173,7 +173,7 @@ export function openState(disk: MemoryDisk): MainFile {
   return settle((done) => MainFile.open({ disk, clock, path: DIRECTORY }, done));
 }
 
-/** Makes `version` the newest committed one, and saves it. */
+/** Makes `version` the newest committed version, and checkpoints it. */
 export function save(main: MainFile, versions: RecordedVersions, version: number): StateMark {
   versions.committed = version;
   return settle((done) => main.checkpoint(versions, factsOf(version), done));
@@ -196,8 +196,8 @@ export function checkPages(main: MainFile, versions: RecordedVersions): number {
 }
 
 /**
- * Checks that a reader of `version`, the state of `main` before a checkpoint, can still read every
- * page: it is either unchanged or preserved in memory.
+ * Checks that the older `version` is still readable during a checkpoint. Each of its pages must be
+ * either unchanged in `main.db` or preserved in memory.
  */
 export function checkOldPages(main: MainFile, versions: RecordedVersions, version: number): void {
   const into = new Uint8Array(PAGE_BYTES);

@@ -21,12 +21,13 @@ export class StoredPages implements BaseFile {
     const sums = this.#sums;
     const bytes = this.#bytes;
     for (;;) {
-      const { moment } = sums;
+      const { writeSequence } = sums;
       if (this.#readRaw(page) && sums.accepts(page, bytes)) {
         into.set(bytes, at);
         return;
       }
-      if (moment % 2 === 0 && sums.moment === moment) throw new DamagedPage(page);
+      if (writeSequence % 2 === 0 && sums.writeSequence === writeSequence)
+        throw new DamagedPage(page);
     }
   }
 

@@ -63,7 +63,7 @@ export class TestFile implements BaseFile {
   }
 }
 
-/** A checkpoint that yields before each page. `saved` is the version of the previous one. */
+/** Runs a checkpoint, yielding before each page. `saved` is the last checkpointed version. */
 export function* checkpointSteps(
   versions: PageVersions,
   file: TestFile,

@@ -2,7 +2,7 @@ import { QuorliteError } from '../base/errors.ts';
 import type { Cancellation } from '../storage/hash-file.ts';
 import type { BaseFile } from './base-file.ts';
 
-/** A version that can be read until it is released. */
+/** A database version that stays readable until `release` is called. */
 export interface PinnedVersion {
   readonly version: number;
   /** Number of pages in this version of the database. */
@@ -10,19 +10,19 @@ export interface PinnedVersion {
   release(): void;
 }
 
-/** The part of `PageVersions` that checkpoints and copies use. */
+/** The methods of `PageVersions` that are needed for checkpoints and snapshot files. */
 export interface VersionedPages {
   /** Keeps the newest committed version readable until `release`. */
   pin(): PinnedVersion;
-  /** Copies a page as of a pinned version; one that was never written is zeros. */
+  /** Copies a page as of a pinned version. A page that was never written reads as zeros. */
   readPage(page: number, version: number, into: Uint8Array, at: number): void;
   /** Returns the pages changed after `version` and up to version `until`, in ascending order. */
   changedSince(version: number, until: number): readonly number[];
-  /** `page` of `main.db` is about to be overwritten: keeps it for readers that still need it. */
+  /** Call before overwriting `page` in `main.db`. Keeps its old content if readers need it. */
   preserve(page: number): void;
   /** Reports that `main.db` now contains every page as of `version`. */
   checkpointed(version: number): void;
-  /** Reports that `main.db` was replaced with a different state. */
+  /** Discards all versions. Call it after a snapshot has replaced `main.db`. */
   reset(state: { readonly committed: number }): void;
 }
 
@@ -30,13 +30,13 @@ export interface VersionedPages {
 export class PinnedPages implements BaseFile {
   readonly #versions: VersionedPages;
   readonly #pin: PinnedVersion;
-  readonly #life: Cancellation;
+  readonly #cancellation: Cancellation;
 
-  /** `life` is cancelled when `versions` is reset to a different state. */
-  constructor(versions: VersionedPages, life: Cancellation) {
+  /** The caller must cancel `cancellation` when a snapshot replaces the database. */
+  constructor(versions: VersionedPages, cancellation: Cancellation) {
     this.#versions = versions;
     this.#pin = versions.pin();
-    this.#life = life;
+    this.#cancellation = cancellation;
   }
 
   get version(): number {
@@ -52,9 +52,9 @@ export class PinnedPages implements BaseFile {
     this.#versions.readPage(page, this.version, into, at);
   }
 
-  /** @throws {QuorliteError} `not-ready` when the state was replaced */
+  /** @throws {QuorliteError} `not-ready` if a snapshot has replaced the database */
   check(): void {
-    if (this.#life.cancelled) {
+    if (this.#cancellation.cancelled) {
       throw new QuorliteError(
         'not-ready',
         'Cannot save the database: it was replaced by a snapshot in the meantime',

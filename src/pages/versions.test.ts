@@ -14,7 +14,7 @@ import { PageVersions } from './versions.ts';
 const root = mkdtempSync(join(tmpdir(), 'quorlite-versions-'));
 after(() => rmSync(root, { recursive: true }));
 
-/** Page versions that tests change page by page: a page is one byte, repeated. */
+/** A test fixture around `PageVersions`. Each page is filled with one repeated byte. */
 class Pages {
   readonly file: TestFile = TestFile.create(join(mkdtempSync(join(root, '/')), 'main.db'));
   readonly versions: PageVersions;
@@ -30,7 +30,7 @@ class Pages {
     });
   }
 
-  /** Applies an entry that fills `pages` with a byte. Page 1 always has the number of pages. */
+  /** Applies a log entry that fills `pages` with `byte`, and writes `pageCount` to page 1. */
   apply(version: number, byte: number, pages: readonly number[], pageCount = 20): void {
     const memory = new SharedArrayBuffer(2 * PAGE_BYTES);
     const content = Buffer.from(memory, PAGE_BYTES).fill(byte);
@@ -72,7 +72,7 @@ class Pages {
   }
 }
 
-/** The byte that fills a page that `reader` reads. */
+/** Reads `page` through `reader`, and returns the byte that it is filled with. */
 function read(reader: PageReader, page: number): number {
   const bytes = new Uint8Array(PAGE_BYTES);
   reader.read((page - 1) * PAGE_BYTES, PAGE_BYTES, bytes, 0);
@@ -106,7 +106,7 @@ test('PageReader sees one committed state from begin() to end()', () => {
   assert.equal(read(reader, 3), 1);
 });
 
-test('dropAfter() leaves the versions before it', () => {
+test('dropAfter() discards only the versions after the given one', () => {
   const pages = new Pages();
   pages.commit(1, 1, [2, 3]);
   pages.apply(2, 2, [2]);
@@ -153,7 +153,8 @@ test('commit() does not free a version that a reader may be looking at', () => {
   pin.begin();
   pages.commit(2, 2, [2, 3]);
   pin.enter(2);
-  // Version 2 is invisible, but the reader may be traversing it to reach version 1 of page 2.
+  // No reader needs version 2, but this reader may be passing through it in the version list on the
+  // way to version 1. Its slot must not be freed yet.
   pages.commit(3, 3, [2, 3]);
   assert.equal(pages.used, 7);
   pin.leave();
@@ -206,7 +207,7 @@ test('PageReader looks into memory again after it has read main.db', () => {
   assert.equal(pages.byteAt(page), 3);
 });
 
-test('preserve() keeps a page of main.db although memory has a version of it', () => {
+test('preserve() keeps a page of main.db if memory has only newer versions of it', () => {
   const pages = new Pages();
   pages.commit(1, 1, ALL);
   pages.checkpoint();
@@ -221,7 +222,7 @@ test('preserve() keeps a page of main.db although memory has a version of it', (
   versions.close();
   const reader = new PageReader(later.share, later.readers.add(), file);
   reader.begin();
-  // Both versions are newer than the reader's, which exists only in main.db.
+  // Versions 2 and 3 will be in memory. The first reader needs version 1, which is only in main.db.
   const entry = (version: number): void => {
     const memory = new SharedArrayBuffer(2 * PAGE_BYTES);
     Buffer.from(memory, PAGE_BYTES).fill(version);

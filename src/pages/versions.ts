@@ -16,14 +16,15 @@ import { WriterFile } from './writer-file.ts';
 
 /** Options of `PageVersions`. */
 export interface PageVersionsOptions {
+  /** The database file, `main.db`, as of the last checkpoint. */
   readonly base: BaseFile;
-  /** The Raft index of the state in `base`. */
+  /** The Raft index of the last log entry that `base` includes. */
   readonly committed: number;
   /** Temporary file for pages that do not fit in memory. An existing file is removed. */
   readonly spillPath: string;
-  /** Memory for pages. Only the part in use takes physical memory. */
+  /** Bytes of memory to reserve for pages. Only the part in use takes physical memory. */
   readonly memoryBytes: number;
-  /** When the temporary file exceeds this size, the oldest readers lose their pins. */
+  /** When the temporary file exceeds this size, the oldest reads are aborted to free space. */
   readonly spillBytesMax: number;
 }
 
@@ -34,27 +35,34 @@ export interface SharedPages extends SharedIndex, SharedContents {
 
 /** Statistics for deciding whether a checkpoint is due. */
 export interface PageUsage {
-  /** Pages whose newest committed version is not in `main.db`. */
+  /** Number of pages whose newest committed version is not in `main.db` yet. */
   readonly unsavedPages: number;
-  /** The part of the memory that is in use, from 0 to 1. */
+  /** The fraction of page memory that is in use, from 0 to 1. */
   readonly memoryShare: number;
   readonly spilledBytes: number;
 }
 
-/** The pages that one entry changed, and the state after it. */
+/** The pages that one log entry changed, with the resulting database version and page count. */
 interface Entry extends State {
   readonly pages: readonly number[];
 }
 
-/** Maximum states kept for read transactions. The other reader numbers are for threads. */
+/**
+ * Maximum snapshots kept for read transactions. Each counts as a reader, so this is lower than the
+ * total limit on readers, to leave room for reader threads.
+ */
 const KEPT_MAX = 64;
 
-/** Bytes 28 to 31 of page 1; see https://www.sqlite.org/fileformat.html#in_header_database_size. */
+/**
+ * Offset of the page count in SQLite's file header; see
+ * https://www.sqlite.org/fileformat.html#in_header_database_size.
+ */
 const PAGE_COUNT_AT = 28;
 
 /**
- * The newest states of a database, page by page; older pages are in `main.db`. A version is a raft
- * index. This object belongs to one thread, the owner; `PageReader` reads on any thread.
+ * Holds the recent versions of a database's pages. All other pages are in `main.db`. A version is
+ * the Raft index of the log entry that made the change. Only one thread, the *owner*, may use this
+ * object. Other threads read through a `PageReader`.
  *
  * On the leader, SQLite writes to the file from `openWriter`, `seal` encodes the changes as an
  * entry body, and `sealed` assigns its log index. On followers, `apply` makes the same changes from
@@ -77,12 +85,12 @@ export class PageVersions {
   #committed: State;
   /** Uncommitted entries, oldest first. */
   readonly #entries: Entry[] = [];
-  /** `main.db` has everything up to this version. */
+  /** The version of the last checkpoint. `main.db` contains all changes up to it. */
   #saved: number;
   /** Pages of `main.db` that are being overwritten with a newer version. */
   readonly #overwritten = new Set<number>();
   readonly #integer = Buffer.alloc(4);
-  /** Number of states from `keep` that have not been released. */
+  /** Number of snapshots that `keep` has returned and that have not been released. */
   #keptCount = 0;
   /** Counts changes made outside the write connection, to detect a stale connection. */
   #changes = 0;
@@ -124,40 +132,41 @@ export class PageVersions {
     return this.#committed.version;
   }
 
-  /** Pages of the database in the newest state, committed or not. */
+  /** Number of pages in the newest database version, committed or not. */
   get pageCount(): number {
     return this.#last.pageCount;
   }
 
   /**
-   * Opens the newest state for the only write connection. Close that connection before any method
-   * other than `sealed` changes the state, or its writes will fail.
+   * Opens the database file for the single write connection. Close that connection before calling
+   * `apply`, `discard`, `dropAfter` or `reset`. They make its cache stale, so its writes would
+   * fail.
    */
   openWriter(heap: Heap): WriterFile {
     const opened = this.#changes;
     return new WriterFile(heap, this.#draft, WRITER_SETTINGS, () => this.#changes === opened);
   }
 
-  /** Whether any page was written since the last `seal`. */
+  /** Whether any written page is not yet part of a log entry. */
   get hasChanges(): boolean {
     return !this.#draft.isEmpty;
   }
 
   /**
-   * Encodes all transactions since the last entry as an entry body; none may be open. The body is
-   * empty if nothing changed. If it reaches `bytesMax`, further calls return the rest, and all
-   * these bodies must be committed together.
+   * Encodes the changes made since the last log entry as the body of a new entry. No transaction
+   * may be open. The result is empty if nothing changed. If it reaches `bytesMax`, further calls
+   * return the remaining changes, and all the resulting entries must be committed together.
    */
   seal(bytesMax: number = Number.POSITIVE_INFINITY): Uint8Array<ArrayBuffer> {
     return this.#draft.seal(bytesMax);
   }
 
-  /** Adds the pages of the last sealed body as the uncommitted version `version`. */
+  /** Records the changes that `seal` just encoded as the uncommitted version `version`. */
   sealed(version: number): void {
     this.#append(version, (take) => this.#draft.release(take));
   }
 
-  /** Discards unsealed changes. The write connection must be closed first. */
+  /** Discards changes that are not yet in a log entry. Close the write connection first. */
   discard(): void {
     this.#changes++;
     this.#draft.restart(this.pageCount);
@@ -165,8 +174,8 @@ export class PageVersions {
   }
 
   /**
-   * Applies the changes of the entry `version` as the newest uncommitted version. The parts
-   * of a transaction are applied one by one, and committed together.
+   * Applies the log entry with index `version`, which becomes the newest uncommitted version. If a
+   * transaction spans several entries, apply them one by one, and commit them together.
    *
    * @throws {QuorliteError} `corrupt` for a malformed body, with nothing changed
    * @throws {DamagedPage} with nothing changed
@@ -211,7 +220,7 @@ export class PageVersions {
     const pageCount = entries.at(-1)?.pageCount ?? pagesBefore;
     this.#publish({ version, pageCount });
     for (const { pages } of entries) for (const page of pages) this.#pruner.prune(page);
-    // Prune truncated pages too: they have no newer version, but new readers cannot see them.
+    // If the database shrank, also prune the pages past its new end. No log entry lists them.
     for (let page = pageCount + 1; page <= pagesBefore; page++) {
       if (this.#index.head(page) !== 0) this.#pruner.prune(page);
     }
@@ -220,8 +229,8 @@ export class PageVersions {
   }
 
   /**
-   * Discards all versions after `version`, and unsealed changes. The write connection must be
-   * closed first.
+   * Discards all versions after `version`, and changes that are not yet in a log entry. Close the
+   * write connection first.
    */
   dropAfter(version: number): void {
     const { version: committed } = this.#committed;
@@ -239,8 +248,9 @@ export class PageVersions {
   }
 
   /**
-   * Keeps the committed state for later reads, unless memory runs low. Release it exactly once.
-   * Fails if the fraction `share` of `KEPT_MAX` states is already in use.
+   * Keeps a snapshot of the committed version for later reads. It may be discarded if space runs
+   * out. Release it exactly once. Fails if `share * KEPT_MAX` snapshots are already open, so a
+   * `share` below 1 leaves room for other callers.
    *
    * @throws {QuorliteError} `overloaded`
    */
@@ -266,12 +276,12 @@ export class PageVersions {
     };
   }
 
-  /** Keeps the committed state readable until the pin is released. */
+  /** Keeps the newest committed version readable until the pin is released. */
   pin(): Pin {
     return this.#pruner.pins.pin(this.#committed);
   }
 
-  /** Like `pin`, but for the newest state, committed or not. Used for a `DetachedWriter`. */
+  /** Keeps the newest version, committed or not, readable until the pin is released. */
   pinNewest(): Pin {
     return this.#pruner.pins.pin(this.#last);
   }
@@ -302,9 +312,9 @@ export class PageVersions {
 
   /**
    * Call before `page` of `main.db` is overwritten or truncated. Copies its old content to memory
-   * if a pinned state needs it.
+   * if a pinned database version still needs it.
    *
-   * @throws {DamagedPage} if the page is damaged and a pin of the owner thread needs it
+   * @throws {DamagedPage} if the page is damaged and a version pinned with `pin()` needs it
    */
   preserve(page: number): void {
     this.#overwritten.add(page);
@@ -343,8 +353,8 @@ export class PageVersions {
   }
 
   /**
-   * Resets all versions after `main.db` was replaced. Reads of the old state fail, and reader
-   * threads must open the new file.
+   * Discards all page versions after a snapshot has replaced `main.db`. Reads in progress fail, and
+   * reader threads must open the new file.
    */
   reset({ committed }: { readonly committed: number }): void {
     this.readers.revoke(0, Number.POSITIVE_INFINITY);
@@ -385,7 +395,10 @@ export class PageVersions {
     this.#pruner.observe(state);
   }
 
-  /** Links the contents that `release` hands over as the newest versions of their pages. */
+  /**
+   * Adds an uncommitted version to the page index. `release` must call its callback once per
+   * changed page, with the slot that holds the page's new content.
+   */
   #append(version: number, release: (take: (page: number, slot: number) => void) => void): void {
     const { version: before } = this.#last;
     assert(version > before, () => `Entry ${version} is out of order: it follows entry ${before}`);
@@ -408,7 +421,8 @@ export class PageVersions {
   #reclaim(): void {
     this.#pruner.observe(this.#committed);
     this.#pruner.reclaim();
-    // Revoke one pin at a time: its slots are freed only after other readers finish their lookups.
+    // Revoke only one pin per call. Its slots may not be freed until other readers finish their
+    // page lookups, so a loop could abort more reads than necessary.
     if (this.#slots.spilled > this.#spilledMax) this.#pruner.revokeOldest();
   }
 
@@ -416,7 +430,8 @@ export class PageVersions {
     const index = this.#index;
     const page = index.page(slot);
     if (page === 0 || this.#draft.slotOf(page) === slot) return false;
-    // Keep page 1, which every transaction reads, and unsaved pages or those with older versions.
+    // Keep page 1, because every transaction reads it. Keep content that main.db does not have.
+    // Also keep the slot if an older version exists, because lookups would return that one instead.
     if (page === 1 || !index.isSaved(slot) || index.older(slot) !== 0) return false;
     this.#pruner.remove(slot);
     return true;

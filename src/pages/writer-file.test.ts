@@ -66,7 +66,7 @@ class Pair {
     return body.length;
   }
 
-  /** A connection that reads the follower. */
+  /** Opens a read-only connection to the follower's database. */
   reader(): Connection {
     const { follower, files } = this;
     const file = files[1];
@@ -92,7 +92,7 @@ class Pair {
 
 const MANY = 'WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c WHERE x < 2000)';
 
-test('seal() returns one small body for the changes of many transactions', () => {
+test('seal() returns one small log entry body for the changes of many transactions', () => {
   const pair = new Pair();
   pair.writer.exec('CREATE TABLE t (a INTEGER PRIMARY KEY, b)');
   pair.commit();
@@ -135,7 +135,7 @@ test('seal() zero-fills pages that SQLite allocated but never wrote', () => {
   reader.begin();
   const bytes = Buffer.alloc(PAGE_BYTES);
   let zeros = 0;
-  // A missing page would be reported as damaged.
+  // Count the pages that consist only of zeros.
   for (let page = 1; page <= reader.pageCount; page++) {
     reader.read((page - 1) * PAGE_BYTES, PAGE_BYTES, bytes, 0);
     if (bytes.every((byte) => byte === 0)) zeros++;
@@ -165,7 +165,7 @@ test('WriterFile rejects changes to settings that the page versions rely on', ()
   assert.throws(() => pair.reader().exec('PRAGMA locking_mode = EXCLUSIVE'), /cannot be changed/);
 });
 
-test('WriterFile fails when the database was changed without its connection', () => {
+test('WriterFile fails when the database was changed outside its connection', () => {
   const pair = new Pair();
   pair.writer.exec('CREATE TABLE t (a)');
   pair.commit();
@@ -206,7 +206,7 @@ test('ReaderFile makes SQLite drop its cache exactly when the version has change
   assert.equal(ask(connection, 'SELECT a FROM t'), '2');
 });
 
-test('DetachedWriter changes more than its memory holds, in parts that a node applies', () => {
+test('DetachedWriter splits a transaction larger than its memory into several log entries', () => {
   const pair = new Pair({ memoryPages: 300 });
   pair.writer.exec(`CREATE TABLE t (a INTEGER PRIMARY KEY, b); ${MANY}
     INSERT INTO t SELECT x, printf('%0*d', 3000, x) FROM c WHERE x <= 800`);

@@ -4,7 +4,7 @@ import { PAGE_BYTES } from './base-file.ts';
 import type { Draft } from './draft.ts';
 import type { FixedSettings } from './settings.ts';
 
-/** The database file of the write connection. It stores written pages in a draft. */
+/** The write connection's database file. Written pages go to a `Draft`, not to `main.db`. */
 export class WriterFile implements VirtualFile {
   readonly #heap: Heap;
   /** The heap as a Buffer: `Buffer.copy` into shared memory is twice as fast as `set`. */
@@ -13,7 +13,7 @@ export class WriterFile implements VirtualFile {
   readonly #settings: FixedSettings;
   readonly #isCurrent: () => boolean;
 
-  /** `isCurrent` returns false once the state was changed outside this connection. */
+  /** `isCurrent` must return false once the database was changed outside this connection. */
   constructor(heap: Heap, draft: Draft, settings: FixedSettings, isCurrent: () => boolean) {
     this.#heap = heap;
     this.#draft = draft;
@@ -54,7 +54,8 @@ export class WriterFile implements VirtualFile {
     return this.#settings.refuse(name, value);
   }
 
-  // Nothing to do: there is only one writer, and its changes take effect when they are sealed.
+  // These methods have nothing to do. The only writer needs no locks, and the Raft log makes its
+  // changes durable.
   sync(): void {}
   unlock(): void {}
   committed(): void {}
