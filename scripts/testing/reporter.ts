@@ -7,8 +7,11 @@ import type { EventData } from 'node:test';
 import type { TestEvent } from 'node:test/reporters';
 import { inspect } from 'node:util';
 
-/** A process that is still alive this long after its last test has leaked a handle. */
-const LEAK_AFTER_MS = 10_000;
+/**
+ * If no test has run for this long and the process is still alive, it has leaked a handle. No test
+ * runs while the test files load either, and that can take half a minute on a busy machine.
+ */
+const LEAK_AFTER_MS = 120_000;
 
 /** How much of a file's output is kept, to be printed if the file fails. */
 const OUTPUT_CHARACTERS_MAX = 20_000;
