@@ -103,7 +103,7 @@ test('decodeWork() never throws on truncated, corrupted or random bytes', () => 
   );
 });
 
-test('decodeWork() skips fields of a newer header, and refuses a newer version', () => {
+test('decodeWork() skips unknown header fields, and rejects a newer format version', () => {
   const bytes = encodeWork(work([]));
   const longer = new Uint8Array([1, 7, ...bytes.subarray(2, 7), 42, 42, ...bytes.subarray(7)]);
   assert.deepEqual(decodeWork(longer), work([]));
@@ -149,7 +149,7 @@ const GOLDEN: Work = {
   format: 257,
 };
 
-/** A request with features that older nodes must reject. */
+/** A request that needs format version 2, because it uses conditions and `describes`. */
 const GOLDEN_CONDITIONS: Work = {
   ...GOLDEN,
   statements: [
@@ -203,7 +203,8 @@ test('encodeWork() takes linear time for long texts with a common prefix', () =>
   const work = { statements, transaction: false, rows: false, format: 1 };
   const before = process.threadCpuUsage();
   const bytes = encodeWork(work);
-  // The quadratic version took 6 s. Measure CPU time, which does not depend on machine load.
+  // Encoding took 6 s when it was quadratic. Measure CPU time rather than elapsed time, so that a
+  // busy machine does not fail the test.
   const { user, system } = process.threadCpuUsage(before);
   assert((user + system) / 1000 < 1500);
   assert.deepEqual(decodeWork(bytes), work);

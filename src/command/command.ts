@@ -18,8 +18,9 @@ export interface Statement {
 }
 
 /**
- * A condition on earlier statements, identified by zero-based position. A skipped statement counts
- * as neither `ok` nor `error`.
+ * Decides whether a statement runs, based on whether earlier statements of the request succeeded.
+ * `step` is the zero-based position of such a statement. A skipped statement counts as neither `ok`
+ * nor `error`.
  */
 export type Condition =
   | { readonly kind: 'ok' | 'error'; readonly step: number }
@@ -33,11 +34,16 @@ export interface Work {
   readonly statements: readonly Statement[];
   /** If true, the first error rolls back all statements. Otherwise they are independent. */
   readonly transaction: boolean;
-  /** Whether queries return their rows. If false, their results look like those of writes. */
+  /**
+   * Whether queries return their rows. If false, a query's result has the same fields as a write's.
+   */
   readonly rows: boolean;
   /** If true, the statements are only prepared and described, not executed. */
   readonly describes?: boolean;
-  /** Form of the results, from `formatToNumber`; the lowest byte is the protocol. */
+  /**
+   * How to encode the results, as a number from `formatToNumber`. Its lowest byte identifies the
+   * client protocol.
+   */
   readonly format: number;
   /** The tables that the client may access. Absent if access is unrestricted. */
   readonly rights?: TableRights;

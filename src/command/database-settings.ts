@@ -6,15 +6,21 @@ import { checkSinks, type SinkSettings } from './sink-settings.ts';
 export interface DatabaseSettings {
   /** The replication protocol. */
   readonly protocol: Protocol;
-  /** With the protocol `chain`: the policy for choosing the nodes of the chain. */
+  /** How the nodes of the chain are chosen. Used only if `protocol` is `chain`. */
   readonly chain: Partial<ChainPolicy>;
   /** Maximum size of the database. 0 means no limit. */
   readonly maxBytes: number;
   /** Time limit for one statement. 0 uses the node's limit. */
   readonly statementTimeoutMs: number;
-  /** Interval for updating SQLite's statistics while no write is running. 0 disables it. */
+  /**
+   * How often SQLite's query planner statistics are updated; 0 means never. The update runs only
+   * when no write is running.
+   */
   readonly optimizeIntervalMs: number;
-  /** Interval for reclaiming free space while no write is running. 0 disables it. */
+  /**
+   * How often free space in the database file is reclaimed; 0 means never. This runs only when no
+   * write is running.
+   */
   readonly vacuumIntervalMs: number;
   /** Whether row changes are recorded for subscribers (change capture). */
   readonly changes: boolean;
@@ -22,9 +28,12 @@ export interface DatabaseSettings {
   readonly changesMaxBytes: number;
   /** How long recorded changes are retained. */
   readonly changesMaxAgeMs: number;
-  /** The preferred leader of a shard in sidecar mode. Empty means no preference. */
+  /** In sidecar mode, the id of the node that should lead this shard. Empty means any node. */
   readonly shardLeader: string;
-  /** Destinations for changes, by name. Omitted fields default to `DEFAULT_SINK`. */
+  /**
+   * External systems that receive this database's row changes, keyed by sink name. Omitted fields
+   * take their values from `DEFAULT_SINK`.
+   */
   readonly sinks: Readonly<Record<string, Partial<SinkSettings>>>;
 }
 

@@ -62,7 +62,10 @@ function writeStatements(writer: ByteWriter, statements: readonly Statement[]): 
   });
 }
 
-/** Writes the deduplicated SQL texts. Returns each statement's text index, or null if all are 0. */
+/**
+ * Writes the SQL texts as a list without duplicates. Returns the list index of each statement's
+ * text, or null if all statements have the same text.
+ */
 function writeTexts(
   writer: ByteWriter,
   statements: readonly Statement[],

@@ -20,22 +20,22 @@
 export const WORK_VERSION = 3;
 
 /**
- * The format version for requests that use rqlite's result encoding and have no conditions,
- * `describes` flag or table rights.
+ * The oldest format version. It can represent a request that uses rqlite's result encoding and has
+ * no conditions, no `describes` flag and no table rights.
  */
 export const WORK_VERSION_LEAST = 1;
 
-/** The version for requests that need more than version 1 but have no table rights. */
+/** The format version that added conditions, the `describes` flag and more result encodings. */
 export const WORK_VERSION_CONDITIONS = 2;
 
-/** Bytes of the header that this build writes. */
+/** Size of the request header that this version of quorlite writes. */
 export const HEADER_BYTES = 5;
 
 /** Bits of the flags byte. */
 export const FLAG = { transaction: 1, rows: 2, describes: 4 } as const;
 
-/** First byte of a condition. */
+/** The type tag that begins each encoded condition. */
 export const CONDITION = { ok: 0, error: 1, not: 2, and: 3, or: 4, autocommit: 5 } as const;
 
-/** First byte of a value. Small integers, the common case, are encoded as zigzag varints. */
+/** The type tag that begins each encoded value. `small` is an integer stored as a zigzag varint. */
 export const TAG = { null: 0, small: 1, int64: 2, real: 3, text: 4, blob: 5 } as const;

@@ -19,7 +19,7 @@ function workOf(...statements: readonly Statement[]): Work {
   return { statements, transaction: false, rows: false, format: 1 };
 }
 
-/** A request of one statement with the value `text`. */
+/** Returns a request with one statement whose only parameter is `text`. */
 function withText(text: string): Work {
   return workOf({ ...SELECT, positional: [text] });
 }
@@ -77,7 +77,7 @@ test('checkWork() reports the limits on statements and parameters', () => {
     );
 });
 
-test('checkWork() counts encoded bytes: a lone surrogate takes 3', () => {
+test('checkWork() counts a lone UTF-16 surrogate as 3 encoded bytes', () => {
   const half = '\uD800'.repeat(WORK_BYTES_MAX / 2);
   for (const work of [withText(half), workOf({ ...SELECT, sql: half })])
     assert.throws(

@@ -1,22 +1,28 @@
 /**
- * Limits on client requests. `checkWork` enforces them before execution, and the decoder checks the
- * counts that it reads against them.
+ * Limits on client requests. `checkWork` enforces them before a request is executed, and
+ * `decodeWork` enforces them on requests that other nodes forward.
  */
 
 import { QuorliteError } from '../base/errors.ts';
 import type { Condition, Value, Work } from './command.ts';
 import { encodeWork } from './encode.ts';
 
-/** Maximum size of an encoded request: 16 MiB. A follower forwards it in a single message. */
+/**
+ * Maximum size of an encoded request: 16 MiB. A request must fit in the single message in which a
+ * follower forwards it to the leader.
+ */
 export const WORK_BYTES_MAX = 16_777_216;
 
-/** Maximum statements per request. At one microsecond each, they block the writer for 0.1 s. */
+/**
+ * Maximum statements per request. Even at one microsecond per statement, this many delay all other
+ * writes by 0.1 s.
+ */
 export const STATEMENTS_MAX = 100_000;
 
 /** Maximum parameters per statement: SQLite's SQLITE_MAX_VARIABLE_NUMBER. */
 export const PARAMETERS_MAX = 32_766;
 
-/** Maximum nesting depth of conditions, which are processed recursively. */
+/** Maximum nesting depth of conditions. It keeps recursion from overflowing the stack. */
 export const CONDITION_DEPTH_MAX = 50;
 
 /** Maximum encoding overhead of one SQL text, value or name. */
@@ -48,7 +54,10 @@ export function checkWork(work: Work): number {
   return length;
 }
 
-/** Returns the maximum encoded size. A UTF-16 unit, even a lone surrogate, needs up to 3 bytes. */
+/**
+ * Returns an upper bound on the encoded size of `value`. Each UTF-16 code unit of a string takes at
+ * most 3 bytes in UTF-8.
+ */
 function bytesMaxOf(value: Value): number {
   if (typeof value === 'string') return FRAME_BYTES_MAX + 3 * value.length;
   return FRAME_BYTES_MAX + (value instanceof Uint8Array ? value.length : 0);

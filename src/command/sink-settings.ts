@@ -11,25 +11,34 @@ export interface SinkSettings {
   readonly match: string;
   /** Send only rowids, without column values. */
   readonly rowidsOnly: boolean;
-  /** Identifies this source to receivers that have several sources. */
+  /** A label sent with the changes, so that a receiver with several senders can tell them apart. */
   readonly service: string;
-  /** Maximum messages per batch. A smaller batch is sent after `batchDelayMs`. */
+  /** Maximum number of messages per batch. */
   readonly batchSize: number;
+  /** How long to wait for more messages before sending a batch that is not full. */
   readonly batchDelayMs: number;
+  /** Time limit for one attempt to send a batch. */
   readonly timeoutMs: number;
-  /** The pause after a failure, which doubles up to `retryMaxMs`. */
+  /** The delay before the first retry of a failed batch. It doubles with each failure. */
   readonly retryMs: number;
+  /** The longest delay between retries. */
   readonly retryMaxMs: number;
   /** A batch is dropped after this many failed attempts. 0 retries forever. */
   readonly triesMax: number;
-  /** Paths of PEM files on each node: the receiver's CA, and the client certificate and key. */
+  /** Path, on each node, of the PEM file with the CA that signed the receiver's certificate. */
   readonly caFile: string;
+  /** Path, on each node, of the PEM file with the client certificate. */
   readonly certFile: string;
+  /** Path, on each node, of the PEM file with the client certificate's private key. */
   readonly keyFile: string;
   /** The name expected in the receiver's certificate. If empty, the URL's host is used. */
   readonly serverName: string;
+  /** Whether to skip verification of the receiver's certificate. */
   readonly insecure: boolean;
-  /** The id of the last delivered transaction, maintained by the nodes. Empty if there is none. */
+  /**
+   * The id of the last transaction delivered to this sink, or empty if there is none. The cluster
+   * updates this field itself.
+   */
   readonly position: string;
 }
 
@@ -67,7 +76,7 @@ export function checkSinks(given: unknown): void {
     throw refusal('expected an object that maps sink names to settings');
   for (const [name, sink] of Object.entries(given as Record<string, unknown>)) {
     if (!/^[\w-]{1,64}$/.test(name))
-      throw refusal(`invalid name "${name}": use 1 to 64 letters, digits, underscores or hyphens`);
+      throw refusal(`invalid name "${name}". Use 1 to 64 letters, digits, underscores or hyphens`);
     if (sink !== null) checkSink(name, sink);
   }
 }
@@ -90,7 +99,7 @@ function checkSink(name: string, given: unknown): void {
 function problemOf(field: string, value: unknown, usual: unknown): string | null {
   if (field === 'tables') {
     const isList = Array.isArray(value) && value.every((one) => typeof one === 'string');
-    return isList ? null : 'must be a list of names';
+    return isList ? null : 'must be a list of table names';
   }
   if (typeof value !== typeof usual) return `must be a ${typeof usual}`;
   if (typeof value === 'number')
@@ -108,7 +117,7 @@ function problemOfPattern(pattern: string): string | null {
   try {
     return new RegExp(pattern).source === '' ? 'is empty' : null;
   } catch (cause) {
-    return `is not a regular expression: ${cause instanceof Error ? cause.message : ''}`;
+    return `is not a regular expression (${cause instanceof Error ? cause.message : ''})`;
   }
 }
 

@@ -10,7 +10,10 @@ export interface TableRights {
 /** A table count above this limit indicates corrupt input. */
 const TABLES_MAX = 65_536;
 
-/** Appends the count of readable tables plus 1 (0 for all), the writable count, and the names. */
+/**
+ * Appends the encoded rights to `writer`: the number of readable tables plus 1 (or 0 if all tables
+ * are readable), then the number of writable tables, then the table names.
+ */
 export function writeRights(writer: ByteWriter, { reads, writes }: TableRights): void {
   writer.varint(reads === null ? 0 : reads.length + 1).varint(writes.length);
   for (const name of [...(reads ?? []), ...writes]) writer.text(name);

@@ -7,7 +7,7 @@ import type { PageReader } from '../pages/page-reader.ts';
 import type { SendPiece } from '../result/rows-writer.ts';
 import { TemporaryFile } from './temporary-file.ts';
 
-/** Number of pages sent in one piece. */
+/** The number of database pages in each chunk of a streamed backup. */
 const PIECE_PAGES = 64;
 
 /** The name of the file that VACUUM writes. */
@@ -26,9 +26,9 @@ export class VacuumedFile extends TemporaryFile {
 
 /** The inputs of a backup. */
 export interface BackupSource {
-  /** Stays pinned at the state being backed up until the backup ends. */
+  /** Reads the database pages. It must keep seeing the same snapshot until the backup ends. */
   readonly reader: PageReader;
-  /** Opens a connection to the state being backed up. It can VACUUM INTO the file `VACUUMED`. */
+  /** Opens a connection to the snapshot being backed up. It must allow `VACUUM INTO`. */
   readonly connect: () => Connection;
   readonly vacuumed: () => VacuumedFile | null;
 }

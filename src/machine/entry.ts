@@ -28,7 +28,7 @@ import type { GroupId } from '../base/ids.ts';
 import { type KeptReply, readReplies, writeReplies } from './kept-replies.ts';
 import { closedBy, settingsByte, withCloser } from './settings.ts';
 
-/** The newest format of entries that this build understands, and the one it writes. */
+/** The newest log entry format that this version of quorlite can read and write. */
 export const ENTRY_FORMAT = 2;
 
 /** The format written when an entry needs no feature of a newer format. */
@@ -38,10 +38,10 @@ const ENTRY_FORMAT_LEAST = 1;
 const HEADER_AT = 29;
 const DIGEST_BYTES = 16;
 
-/** A header without fields. */
+/** The variable part of a header that has no optional fields: just the length, 0. */
 const NO_FIELDS = Uint8Array.of(0);
 
-/** The replies of an entry that contains no request with an idempotency key. */
+/** The empty reply list, for entries in which no request has an idempotency key. */
 export const NO_REPLIES: readonly KeptReply[] = [];
 
 /** The body of an entry that changes nothing. */
@@ -50,31 +50,38 @@ export const NO_BODY: PackedBody = { compression: 0, bytes: NO_BYTES };
 /** The digest of the state before the first entry. */
 export const FIRST_DIGEST: string = '0'.repeat(2 * DIGEST_BYTES);
 
-/** Smaller bodies are not compressed: it would cost more time than it saves in I/O. */
+/** Entry bodies up to this size are not compressed, as that would cost more time than it saves. */
 const COMPRESS_FROM_BYTES = 4096;
 
-/** Maximum size of a body. No node can send a larger one, so it counts as malformed. */
+/**
+ * Maximum uncompressed size of an entry's body. No node creates a larger one, so the decoder treats
+ * a larger one as malformed.
+ */
 const BODY_BYTES_MAX = 67_108_864;
 
 const FLAG = { begins: 1, ends: 2, holds: 4 } as const;
 const COMPRESSION = { none: 0, zstd: 1 } as const;
 
-/** Level 1: the log is written once and read rarely. */
+/** Use a fast compression level, because entries are compressed while a client waits. */
 const ZSTD = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
 
 /** The metadata of an entry: everything except its page changes. */
 export interface EntryHeader {
-  /** Whether the entry is the first (`begins`) or last (`ends`) of a transaction; usually both. */
+  /** Whether this is the first entry of its transaction. Most transactions have only one entry. */
   readonly begins: boolean;
+  /** Whether this is the last entry of its transaction. */
   readonly ends: boolean;
-  /** Whether each node temporarily keeps the state after this entry, to compare it with others. */
+  /**
+   * Whether every node keeps a temporary snapshot of its database as of this entry, so that the
+   * nodes can be compared.
+   */
   readonly holds: boolean;
   readonly clockMs: number;
-  /** PRAGMAs that belong to the database, from `packSettings`. */
+  /** The replicated PRAGMA values, such as `foreign_keys`, encoded by `packSettings`. */
   readonly settings: number;
   /** Digest of the state that this entry must be applied to. */
   readonly base: string;
-  /** Replies to the requests that take effect with this entry. */
+  /** The replies to this entry's requests that have an idempotency key, for answering retries. */
   readonly replies: readonly KeptReply[];
   /** The rows that the entry changes, or null if they were not recorded. */
   readonly rows: PackedBody | null;
@@ -177,7 +184,7 @@ export function decodeEntry(data: Uint8Array): DecodedEntry | 'newer' | null {
   };
 }
 
-/** The digest of the state after the entry `data`. */
+/** Hashes the encoded entry `data`. The hash identifies the database state after that entry. */
 export function digestOf(data: Uint8Array): string {
   return hash('sha256', data).slice(0, 2 * DIGEST_BYTES);
 }

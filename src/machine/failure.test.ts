@@ -22,10 +22,10 @@ test('query() fails when it needs a damaged page, and tells the replica', () => 
   assert.equal(leader.value('SELECT count(*) FROM u'), 0);
 });
 
-test('a write that needs a damaged page fails, and earlier statements stay', () => {
+test('a write fails at a damaged page, but its earlier statements still take effect', () => {
   const group = damagedGroup(2);
-  const said = ['INSERT INTO u VALUES (1)', 'DELETE FROM t', 'INSERT INTO u VALUES (2)'];
-  const [first, ...others] = group.write(said) as { readonly error?: string }[];
+  const statements = ['INSERT INTO u VALUES (1)', 'DELETE FROM t', 'INSERT INTO u VALUES (2)'];
+  const [first, ...others] = group.write(statements) as { readonly error?: string }[];
   assert.deepEqual(first, { last_insert_id: 1, rows_affected: 1 });
   assert.match(
     others.map(({ error }) => error).join(),
@@ -59,7 +59,7 @@ test('apply() returns false on a damaged page, and restoring a snapshot repairs 
   group.catchUp(other, group.log.length);
   assert.equal(damaged.machine.apply(group.log.slice(length), group.log.length), false);
   assert.equal(damaged.damages, 1);
-  // The state is half applied, so it must not be checkpointed or copied.
+  // The entries were only partly applied, so the state must not go into a checkpoint or snapshot.
   assert.deepEqual([damaged.persist(), damaged.snapshot('/data/no').ok], [length - 1, false]);
   damaged.disk.replace('/data/copy', other.copy());
   assert.equal(damaged.restore('/data/copy'), group.log.length);

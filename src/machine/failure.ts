@@ -2,8 +2,9 @@ import { QuorliteError } from '../base/errors.ts';
 import { DamagedPage } from '../pages/base-file.ts';
 
 /**
- * Converts a failure of SQLite or of a virtual file to a `QuorliteError`; the code is `corrupt` if
- * the database is damaged. Prefers the file's error, which is more specific than SQLite's.
+ * Converts an error from SQLite or a virtual file to a `QuorliteError`. The code is `corrupt` if
+ * the database is damaged. If a file error caused the SQLite error, the file error is used, because
+ * it is more specific.
  */
 export function failureOf(error: unknown): QuorliteError {
   if (error instanceof DamagedPage) {

@@ -1,4 +1,4 @@
-/** Test helpers: state machines that apply one shared log, as they do behind replicas. */
+/** Test helpers that run several state machines on one shared log, without a consensus protocol. */
 import assert from 'node:assert/strict';
 
 import { must } from '../base/assert.ts';
@@ -24,10 +24,10 @@ import { SharedSqlite } from './shared-sqlite.ts';
 
 export { clock } from '../pages/state.suite.ts';
 
-/** How a request is sent. */
+/** The execution options of a test request. */
 export type Options = Partial<Pick<Work, 'rows' | 'transaction'>>;
 
-/** A client's request. */
+/** Builds a client request from SQL statements. */
 export function workOf(said: readonly Said[], options: Options = {}): Work {
   const statements = said.map(statementOf);
   return { transaction: false, rows: false, format: 1, ...options, statements };
@@ -92,12 +92,12 @@ class HeldWork implements LongWork {
 export interface TestNodeOptions {
   /** A disk that contains the state to open. */
   readonly disk: MemoryDisk;
-  /** Memory for page versions. */
+  /** The memory limit for cached and changed database pages. */
   readonly memoryBytes: number;
   readonly spillPath: string;
   readonly writeTimeoutMs: number;
   readonly functions: FunctionsFile;
-  /** Default: jobs wait until the test calls `work.run()`. */
+  /** Creates the runner for long jobs. By default, jobs wait until the test calls `work.run()`. */
   readonly makeLongWork: (versions: PageVersions, main: MainFile) => LongWork;
 }
 
@@ -138,7 +138,7 @@ export class TestNode {
     return must(this.#work, () => 'Cannot run jobs manually: this node uses real workers');
   }
 
-  /** The results of a read, or how it failed. */
+  /** Runs a read request. Returns its results, or an array with the error code if it fails. */
   read(said: readonly Said[]): unknown[] {
     const answers: unknown[][] = [];
     const work = workOf(said, { rows: true });
@@ -159,7 +159,10 @@ export class TestNode {
     return result?.values?.[0]?.[0] ?? result;
   }
 
-  /** A copy of the state: equal bytes mean equal content, index, digest and settings. */
+  /**
+   * Returns the bytes of a snapshot. Nodes with equal snapshots have the same content, log index,
+   * digest and settings.
+   */
   copy(): Uint8Array {
     const path = '/data/compared';
     if (this.disk.exists(path)) this.disk.remove(path);
@@ -217,7 +220,7 @@ export class TestNode {
 export const LONG = `INSERT INTO t (b) WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1
   FROM n WHERE x < 20) SELECT hex(randomblob(10000)) FROM n`;
 
-/** A group with an empty table. */
+/** Creates a group of `count` nodes whose database has one empty table, `t`. */
 export function madeGroup(count = 2): TestGroup {
   const group = new TestGroup(count);
   group.write(['CREATE TABLE t (a INTEGER PRIMARY KEY, b)']);
@@ -271,7 +274,10 @@ export class TestGroup {
     return must(finished[0], () => 'The thread returned no result');
   }
 
-  /** Appends the leader's entries to the log, creating each before the previous one is added. */
+  /**
+   * Appends the leader's entries to the log. Like the real replica, it takes the next entry from
+   * the iterator before it appends the current one.
+   */
   append(entries: Iterable<Uint8Array>): void {
     const iterator = entries[Symbol.iterator]();
     for (let next = iterator.next(); next.done !== true;) {
@@ -283,7 +289,7 @@ export class TestGroup {
     }
   }
 
-  /** Everything up to `index` is committed; every node applies it. */
+  /** Commits the entries up to `index`, and applies them on every node. */
   commit(index: Index = this.log.length): void {
     this.committed = index;
     for (const node of this.nodes) this.catchUp(node);

@@ -10,13 +10,16 @@ import { type Done, runTask } from '../storage/task.ts';
 /** How long a state is kept for comparison with other nodes. */
 const HOLD_MS = 60_000;
 
-/** States that all nodes keep at the same index, so that they can be compared page by page. */
+/**
+ * Keeps temporary snapshots of the database. All nodes take them at the same log index, so that
+ * their pages can be compared.
+ */
 export class HeldStates {
   readonly #main: MainFile;
   readonly #versions: VersionedPages;
   readonly #clock: Clock;
   readonly #states = new Map<Index, { readonly pages: PinnedPages; readonly timer: Timer }>();
-  #life: Cancellation = { cancelled: false };
+  #cancellation: Cancellation = { cancelled: false };
 
   constructor(options: {
     readonly main: MainFile;
@@ -28,9 +31,9 @@ export class HeldStates {
     this.#clock = options.clock;
   }
 
-  /** Keeps the state that was just committed. */
+  /** Keeps a snapshot of the database as of entry `index`, which was just committed. */
   hold(index: Index): void {
-    const pages = new PinnedPages(this.#versions, this.#life);
+    const pages = new PinnedPages(this.#versions, this.#cancellation);
     const timer = this.#clock.after(HOLD_MS, () => {
       this.#states.delete(index);
       pages.release();
@@ -38,7 +41,7 @@ export class HeldStates {
     this.#states.set(index, { pages, timer });
   }
 
-  /** Checks every page of `main.db`, then hashes the whole state at `index` and forgets it. */
+  /** Verifies every page of `main.db`, then hashes and releases the snapshot kept for `index`. */
   hash(index: Index, done: Done<string>): void {
     const state = this.#states.get(index);
     if (state === undefined) {
@@ -64,8 +67,8 @@ export class HeldStates {
 
   /** Releases all held states, when the database is replaced or closed. */
   clear(): void {
-    this.#life.cancelled = true;
-    this.#life = { cancelled: false };
+    this.#cancellation.cancelled = true;
+    this.#cancellation = { cancelled: false };
     for (const { pages, timer } of this.#states.values()) {
       timer.cancel();
       pages.release();

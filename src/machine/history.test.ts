@@ -19,7 +19,7 @@ const CREATE = [
 const numbers = (count: number): string =>
   `WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n WHERE x < ${count})`;
 
-/** Client statements. The last ones need a worker thread and several log entries. */
+/** Generators of test SQL. The last few statements need a worker thread and several log entries. */
 const STATEMENTS: readonly ((some: number) => string)[] = [
   (some) => `INSERT INTO t (b) VALUES (${some})`,
   (some) => `INSERT INTO t (b) VALUES (printf('%.*c', ${some * 10}, 'x'))`,
@@ -40,7 +40,7 @@ const STATEMENTS: readonly ((some: number) => string)[] = [
 interface Request {
   /** Index of the request's last entry. */
   readonly index: Index;
-  readonly said: readonly string[];
+  readonly statements: readonly string[];
   readonly transaction: boolean;
 }
 
@@ -59,10 +59,10 @@ class Model {
   }
 
   rows(sql: string, committed: Index): unknown[][] {
-    for (const { index, said, transaction } of this.#requests.splice(0)) {
+    for (const { index, statements, transaction } of this.#requests.splice(0)) {
       assert(index <= committed);
-      if (transaction) this.#execute(`BEGIN; ${said.join('; ')}; COMMIT`);
-      else for (const statement of said) this.#execute(statement);
+      if (transaction) this.#execute(`BEGIN; ${statements.join('; ')}; COMMIT`);
+      else for (const statement of statements) this.#execute(statement);
     }
     return this.#database
       .prepare(sql)
@@ -74,7 +74,7 @@ class Model {
     try {
       this.#database.exec(sql);
     } catch {
-      // The final comparison of the tables verifies that the request failed on the nodes too.
+      // Ignore the error. If the nodes did not fail the same way, the final comparison shows it.
       if (this.#database.isTransaction) this.#database.exec('ROLLBACK');
     }
   }
@@ -110,17 +110,18 @@ function plainValue(value: unknown): unknown {
   return typeof value === 'bigint' ? Number(value) : value;
 }
 
-function live(seed: number, steps: number): void {
+function runRandomHistory(seed: number, steps: number): void {
   const random = new Sfc32(seed, 0);
   const group = new TestGroup(3);
   const follower = new Follower();
   const model = new Model();
   const pick = <T>(of: readonly T[]): T => of[below(random, of.length)] as T;
-  const write = (said: readonly string[], transaction: boolean): void => {
-    const isLong = group.execute(said, { transaction }) === null;
+  const write = (statements: readonly string[], transaction: boolean): void => {
+    const isLong = group.execute(statements, { transaction }) === null;
     if (isLong) group.append(group.finish().entries);
-    model.add({ index: group.log.length, said, transaction });
-    // Commit the request now, or a leader change could keep only its first statements.
+    model.add({ index: group.log.length, statements, transaction });
+    // This request spans several entries and is not atomic. Commit them all now, because the model
+    // cannot represent a leader change that keeps only some of its statements.
     if (isLong && !transaction) group.committed = group.log.length;
   };
   write(CREATE, false);
@@ -156,10 +157,10 @@ function live(seed: number, steps: number): void {
     if (follower.follow(pick(group.nodes))) followed++;
     if (below(random, 8) === 0) pick(events)();
     else {
-      const said = Array.from({ length: 1 + below(random, 4) }, () => {
+      const statements = Array.from({ length: 1 + below(random, 4) }, () => {
         return pick(STATEMENTS)(below(random, 100));
       });
-      write(said, below(random, 3) === 0);
+      write(statements, below(random, 3) === 0);
     }
     commit();
   }
@@ -179,11 +180,11 @@ function live(seed: number, steps: number): void {
 
 for (const seed of [1, 2, 3]) {
   test(`nodes match each other and ordinary SQLite under random faults (seed ${seed})`, () => {
-    live(seed, 60);
+    runRandomHistory(seed, 60);
   });
 }
 
-test('a reader that starts between the entries of a transaction gets all of it', () => {
+test('a change stream that starts mid-transaction gets the whole transaction', () => {
   const group = new TestGroup(1);
   group.write(CREATE);
   const before = group.log.length;

@@ -25,7 +25,7 @@ const VALID_FOR_AT = 92;
 export interface Import {
   readonly disk: Disk;
   readonly clock: Clock;
-  /** The SQLite file. */
+  /** Path of the SQLite file to import. */
   readonly from: string;
   /** Path of the snapshot file to create. A Raft group can start from it. */
   readonly to: string;
@@ -57,7 +57,8 @@ export function importFile(options: Import, done: (error: Error | null) => void)
     return;
   }
   const clockMs = Math.floor(clock.calendar());
-  // Replies to requests from before the import are unknown.
+  // The file contains no stored replies. Passing `index` to `KeptReplies` makes retries from
+  // clients that predate the import fail instead of being executed again.
   const mark = { index, ...factsOf({ ...FIRST_STATE, clockMs }, new KeptReplies(index)) };
   runTask(writeCopy({ disk, clock, path }, pages, mark), cancellation, ({ error }) => {
     file.close();
@@ -80,19 +81,19 @@ class PlainPages implements BaseFile {
     }
     const pageBytes = header.readUInt16BE(PAGE_SIZE_AT);
     if (header[RESERVED_AT] !== 0) {
-      throw refused('its pages have reserved bytes, as with encryption: load a SQL dump instead');
+      throw refused('its pages have reserved bytes, as with encryption. Load a SQL dump instead');
     }
     if (pageBytes !== PAGE_BYTES) {
       throw refused(
         `its page size is ${pageBytes === 1 ? 65_536 : pageBytes} bytes, but must be ` +
-          `${PAGE_BYTES}: change it with "sqlite3 FILE 'PRAGMA journal_mode=DELETE; PRAGMA ` +
+          `${PAGE_BYTES}. Change it with "sqlite3 FILE 'PRAGMA journal_mode=DELETE; PRAGMA ` +
           `page_size=${PAGE_BYTES}; VACUUM'"`,
       );
     }
     // The encoding is 1 for UTF-8, and 0 in an empty database.
     if (header.readUInt32BE(ENCODING_AT) > 1) {
       throw refused(
-        'its text is UTF-16, but must be UTF-8: load the output of "sqlite3 FILE .dump" instead',
+        'its text is UTF-16, but must be UTF-8. Load the output of "sqlite3 FILE .dump" instead',
       );
     }
     // Very old SQLite versions did not store the page count in the header.
@@ -100,7 +101,7 @@ class PlainPages implements BaseFile {
     const pageCount = isValid ? header.readUInt32BE(PAGE_COUNT_AT) : size / PAGE_BYTES;
     if (pageCount === 0 || !Number.isInteger(pageCount) || size < pageCount * PAGE_BYTES) {
       throw refused(
-        `it is truncated: it has ${size} bytes instead of ${Math.ceil(pageCount) * PAGE_BYTES}`,
+        `it is truncated. It has ${size} bytes instead of ${Math.ceil(pageCount) * PAGE_BYTES}`,
       );
     }
     this.pageCount = pageCount;

@@ -13,7 +13,7 @@ export class KeptChanges {
   readonly #history: ChangeHistory;
   readonly #clock: Clock;
   readonly #limits: () => DatabaseLimits;
-  /** Changes of the transaction that is still incomplete. */
+  /** The row changes collected so far for a transaction whose last entry is not committed yet. */
   #parts: ChangeRecord[] = [];
   /** Whether an entry of the current transaction changed rows without recording them. */
   #isUnknown = false;
@@ -42,7 +42,7 @@ export class KeptChanges {
     this.#isUnknown = false;
   }
 
-  /** Restarts the history: the database was replaced at the entry `index`. */
+  /** Starts a new, empty history after log index `index`. Called when the database is replaced. */
   begin(index: Index): void {
     this.abandon();
     this.#history.begin(index);
@@ -53,7 +53,10 @@ export class KeptChanges {
     return this.#limits().changes ? this.#history.after : null;
   }
 
-  /** Returns `applied`, or the index before its transaction if that is still incomplete. */
+  /**
+   * Returns the log index after which a new subscriber should start reading. That is `applied`,
+   * unless a transaction is partly applied. Then it is the index before the transaction's changes.
+   */
   startAfter(applied: Index): Index {
     return (this.#parts[0]?.index ?? applied + 1) - 1;
   }

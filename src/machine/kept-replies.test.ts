@@ -18,7 +18,7 @@ function found(kept: KeptReplies, key: RequestKey): string | null {
   return reply === null ? null : Buffer.from(reply).toString();
 }
 
-test('find() returns the reply of a number, and null for a new one', () => {
+test('find() returns the stored reply for a known request number, and null for a new one', () => {
   const kept = new KeptReplies();
   kept.add(1, [keep(keyOf(1), encodeText('one')), keep(keyOf(3), encodeText('three'))]);
   assert.deepEqual(
@@ -61,7 +61,7 @@ test('decode() reverses encode()', () => {
   assert.deepEqual(KeptReplies.decode(new ByteReader(new Uint8Array())), new KeptReplies());
 });
 
-/** Sends a request with a key; returns its results. */
+/** Executes `sql` with an idempotency key. Returns the results as text, or an error code. */
 function send(group: TestGroup, sql: string, key: RequestKey): string {
   const { machine } = group.leader;
   const terms = { mayStayOpen: false, key };
@@ -75,8 +75,8 @@ function send(group: TestGroup, sql: string, key: RequestKey): string {
 }
 
 for (const [how, sql, added] of [
-  ['at once', 'INSERT INTO t (b) VALUES (1)', 1],
-  ['on a thread', LONG, 20],
+  ['on the main thread', 'INSERT INTO t (b) VALUES (1)', 1],
+  ['on a worker thread', LONG, 20],
 ] as const) {
   test(`a request that is sent again is executed once (${how})`, () => {
     const group = madeGroup();
@@ -108,19 +108,19 @@ test('a request whose entry was lost with its leader is executed again', () => {
   assert.equal(group.leader.value('SELECT count(*) FROM t'), 1);
 });
 
-test('a request of several statements is executed again as a whole, or not at all', () => {
+test('a request with an idempotency key is never left half done by a leader change', () => {
   const group = madeGroup();
   const { machine } = group.leader;
   const terms = { mayStayOpen: false, key: keyOf(1) };
   const work = workOf(['INSERT INTO t (b) VALUES (1)', LONG]);
   assert.equal(machine.execute(work, clock.now() + 5000, terms), null);
   group.append([machine.seal()]);
-  // The leader dies while a thread executes the rest.
+  // The leader is replaced before its worker thread has finished the request.
   group.elect(group.node(1));
   assert.equal(group.leader.value('SELECT count(*) FROM t'), 0);
 });
 
-test('a part of a request is not executed again when a later one was executed', () => {
+test('a retry does not execute a part of a request if a later part has already run', () => {
   const codesOf = (more: Partial<RequestKey>): readonly (string | null)[] => {
     const kept = new KeptReplies();
     kept.add(1, [keep(keyOf(2, more), encodeText('done'))]);

@@ -3,8 +3,9 @@
  * executed twice. They are part of the replicated state: entries carry them, and every node evicts
  * the same replies at the same entry.
  *
- * An unknown client is either new or was evicted. `#forgotten` is the log index of the last request
- * of any evicted client, so a client that generated its id after that index must be new.
+ * A client without stored replies is either new or was evicted. To tell which, `#forgotten` records
+ * the highest log index at which any evicted client wrote. A client that generated its id after
+ * that index must be new.
  */
 
 import type { ByteReader } from '../base/bytes.ts';
@@ -13,13 +14,15 @@ import { QuorliteError } from '../base/errors.ts';
 import { ALONE, readKey, type RequestKey, writeKey } from '../command/request-key.ts';
 import type { Index } from '../raft/entry.ts';
 
-/** Maximum number of clients whose replies are kept. The most recent writers stay. */
+/** Maximum number of clients with stored replies. The least recently active is evicted first. */
 const CLIENTS_MAX = 32_768;
 
-/** Maximum total size of replies and keys; every checkpoint writes all of them. */
+/**
+ * Maximum total size of stored replies and keys. It is low because every checkpoint rewrites them.
+ */
 const BYTES_MAX = 8_388_608;
 
-/** Maximum size of a stored reply. For a larger one, only the fact of execution is stored. */
+/** Maximum size of a stored reply. If a reply is larger, nodes record only that its request ran. */
 const REPLY_BYTES_MAX = 16_384;
 
 /** Estimated overhead per client and per reply. */
@@ -39,13 +42,16 @@ interface Client {
   readonly replies: Map<number, KeptReply>;
 }
 
-/** The replies that are kept on a node. */
+/** Stores the replies to committed requests, so that this node can answer retries. */
 export class KeptReplies {
   readonly #clients = new Map<string, Client>();
   #forgotten: Index;
   #bytes = 0;
 
-  /** Clients that generated their id before the log index `forgotten` may have been evicted. */
+  /**
+   * `forgotten` is the log index up to which replies may be missing. A client that generated its id
+   * before that index cannot be assumed to be new.
+   */
   constructor(forgotten: Index = 0) {
     this.#forgotten = forgotten;
   }
@@ -59,7 +65,7 @@ export class KeptReplies {
     if (client !== undefined && key.number >= client.received) return foundLater(key, client);
     return new QuorliteError(
       'forgotten',
-      'Cannot tell whether the request was executed before: its reply is not kept any more',
+      'Cannot tell whether the request was executed before: the stored replies have expired',
     );
   }
 
@@ -75,7 +81,10 @@ export class KeptReplies {
     }
   }
 
-  /** Encodes: varint `#forgotten`, varint client count; per client: varint last index, replies. */
+  /**
+   * Encodes the replies for a checkpoint. It writes `#forgotten` and the number of clients, then
+   * each client's last log index and replies.
+   */
   encode(): Uint8Array {
     const writer = new ByteWriter(this.#bytes + 64).varint(this.#forgotten);
     writer.varint(this.#clients.size);
@@ -86,7 +95,10 @@ export class KeptReplies {
     return writer.view();
   }
 
-  /** Decodes the output of `encode`. Checkpoints of older versions contain no replies. */
+  /**
+   * Decodes the output of `encode`. The input may be empty, because older versions of quorlite
+   * stored no replies in their checkpoints.
+   */
   static decode(reader: ByteReader): KeptReplies {
     const kept = new KeptReplies();
     if (reader.left === 0) return kept;
@@ -114,7 +126,8 @@ export class KeptReplies {
     client.replies.set(number, reply);
     this.#bytes += bytesOf(reply);
     client.received = Math.max(client.received, received);
-    // Replies are almost sorted by number; a later call drops any that this loop misses.
+    // Drop the replies that the client has received. The map is only roughly ordered by request
+    // number, so stopping early can miss a few. A later call drops those.
     for (const [old, replaced] of client.replies) {
       if (old >= client.received) break;
       client.replies.delete(old);
@@ -123,13 +136,19 @@ export class KeptReplies {
   }
 }
 
-/** Copies a reply for storage, because small results share their buffer with other data. */
+/**
+ * Prepares a reply for storage. The results are copied, because they may be a view of a larger
+ * shared buffer. Results that exceed the size limit are left out.
+ */
 export function keep(key: RequestKey, results: Uint8Array | null): KeptReply {
   const isKept = results !== null && results.length <= REPLY_BYTES_MAX;
   return { key, results: isKept ? new Uint8Array(results) : null };
 }
 
-/** Appends replies: varint number of them, each: key, u8 1 and varint bytes results, or u8 0. */
+/**
+ * Appends the number of replies, then each reply's key. A key is followed by the byte 1 and the
+ * length-prefixed results, or by the byte 0 if the results were not stored.
+ */
 export function writeReplies(writer: ByteWriter, replies: readonly KeptReply[]): void {
   writer.varint(replies.length);
   for (const { key, results } of replies) {
@@ -165,8 +184,10 @@ export function repeated(
 }
 
 /**
- * The parts of a request are numbered consecutively. If a part has no reply but a later part has,
- * it ran in the transaction that the later part ended. Empty results mean a rollback.
+ * Handles a retried part of a multi-part request when that part has no stored reply. If a later
+ * part has one, this part already ran, inside a transaction that the later part ended. An empty
+ * reply means that the transaction was rolled back. Returns the error for the client, or null if
+ * the part may be executed.
  */
 function foundLater({ since, number }: RequestKey, { replies }: Client): QuorliteError | null {
   if (since !== ALONE) return null;

@@ -6,7 +6,7 @@ import { Runner } from '../execute/runner.ts';
 import type { Done, Limits, Unfinished, Work } from '../execute/work.ts';
 import { packSettings, unpackSettings } from './settings.ts';
 
-/** The owner of a connection that may be closed between two requests. */
+/** Holds a connection, and can be told to close it between requests to free its memory. */
 export interface ConnectionOwner {
   close(): void;
 }
@@ -14,12 +14,13 @@ export interface ConnectionOwner {
 /** Opens connections to a database and tracks their use. */
 export interface Connections {
   open(owner: ConnectionOwner): Connection;
-  /** Report that `owner` has used, or closed, its connection. */
+  /** Reports that `owner` has just used its connection. */
   used(owner: ConnectionOwner): void;
+  /** Reports that `owner` has closed its connection. */
   closed(owner: ConnectionOwner): void;
 }
 
-/** How a connection is opened. */
+/** Options of `LazyRunner`. */
 export interface LazyRunnerOptions {
   readonly connections: Connections;
   /** Returns the PRAGMAs to execute on each new connection. */
@@ -35,7 +36,7 @@ export class LazyRunner {
   readonly #options: LazyRunnerOptions;
   #connection: Connection | null = null;
   #runner: Runner | null = null;
-  /** The packed settings in effect on the connection; 0 on a new connection. */
+  /** The connection's current PRAGMA values, encoded by `packSettings`; 0 on a new connection. */
   #settings = 0;
 
   constructor(options: LazyRunnerOptions) {
@@ -53,7 +54,8 @@ export class LazyRunner {
   }
 
   /**
-   * Runs or resumes a request with the packed `settings` of the database.
+   * Runs a request, or resumes it at `from`. `settings` holds the PRAGMA values to run it with,
+   * encoded by `packSettings`.
    *
    * @throws if storage failed; uncommitted changes are then rolled back
    */

@@ -4,7 +4,7 @@ import { test, type TestContext } from 'node:test';
 import type { Said } from '../execute/client.suite.ts';
 import { clock, madeGroup, type TestGroup } from './group.suite.ts';
 
-/** Creates a group whose leader has all pages on a disk where each read takes `readMs`. */
+/** Creates a group whose leader has an empty cache and a disk on which each read takes `readMs`. */
 function slowGroup(t: TestContext, readMs: number): TestGroup {
   const group = madeGroup();
   group.write([['INSERT INTO t (b) VALUES (?)', 'x']]);
@@ -48,7 +48,7 @@ test('write() moves only potentially slow statements to a worker thread', () => 
     [rows(100_000, 'x'), true],
     [['INSERT INTO t (b) VALUES (?)', new Uint8Array(16_000)], false],
     [['INSERT INTO t (b) VALUES (?)', new Uint8Array(17_000)], true],
-    // `instr` cannot be interrupted, and takes a second on 64 KB.
+    // Large values need a worker, because `instr` cannot be interrupted and takes 1 s on 64 KB.
     ["SELECT instr(zeroblob(17000), x'01')", true],
   ];
   for (const [said, isLong] of cases) {

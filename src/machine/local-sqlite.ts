@@ -19,12 +19,13 @@ import type { SharedSqlite } from './shared-sqlite.ts';
 import { sizeLimit } from './size-limit.ts';
 import type { TimeLimitedBase } from './time-limited-base.ts';
 
-/** How long one request may block the event loop. For comparison, the replica yields after 5 ms. */
+/** How long one request may block the event loop before it moves to a worker thread. */
 const REQUEST_MS = 10;
 
 /**
- * Maximum value size on the main thread. SQLite's functions cannot be interrupted, and `instr` or
- * `replace` takes 50 ms on two values of 16 KB, and minutes on values of 1 MB.
+ * A request with a larger text or blob than this moves to a worker thread, because SQLite's
+ * functions cannot be interrupted. `instr` or `replace` takes 50 ms on two values of 16 KB, and
+ * minutes on values of 1 MB.
  */
 const VALUE_BYTES_MAX = 16_384;
 
@@ -35,20 +36,24 @@ const VALUE_BYTES_MAX = 16_384;
 const READ_STEPS = 2_000;
 const READ_RESULT_BYTES_MAX = 65_536;
 
-/** Step budget of a write: a few milliseconds, enough for a thousand rows. */
+/**
+ * SQLite bytecode steps that a write may take before it moves to a worker thread. This many take a
+ * few milliseconds, and are enough to write a thousand rows.
+ */
 const WRITE_STEPS = 200_000;
 const WRITE_RESULT_BYTES_MAX = 1_048_576;
 
-/** Limits on the number and length of the SQL texts in `#forThreads`. */
+/** Maximum number of SQL texts that are remembered as needing a worker thread. */
 const TEXTS_MAX = 1000;
+/** A longer SQL text than this is not remembered as needing a worker thread. */
 const TEXT_LENGTH_MAX = 1000;
 
 /** Options of `LocalSqlite`. */
 export interface LocalSqliteOptions {
   readonly versions: PageVersions;
-  /** The same base file that `versions` reads from. */
+  /** The checkpointed database file. It must be the same object that `versions` reads from. */
   readonly base: TimeLimitedBase;
-  /** Milliseconds since 1970, for SQL's `now`. */
+  /** Returns the time that SQL date functions use for 'now', in milliseconds since 1970. */
   readonly calendar: () => number;
   /** Returns the time of a monotonic clock, in milliseconds. */
   readonly now: () => number;
@@ -77,7 +82,7 @@ export class LocalSqlite {
   #maxBytes = 0;
   #records = false;
   readonly #recorder = new ChangeRecorder(Infinity);
-  /** Whether a write ran with row recording off since the last entry. */
+  /** Whether the next log entry includes a write whose changed rows were not recorded. */
   #hasUnrecorded = false;
 
   constructor({ versions, base, calendar, now, limits, sqlite }: LocalSqliteOptions) {
@@ -104,8 +109,9 @@ export class LocalSqlite {
   }
 
   /**
-   * Executes a write on the newest state; `PageVersions.seal` returns its changes. Returns null if
-   * it was not started and must run entirely on a worker thread.
+   * Executes a write on top of all earlier changes, committed or not. Its page changes are
+   * collected later by `PageVersions.seal`. Returns null if the write was not started and must run
+   * entirely on a worker thread.
    *
    * @throws if the changes made since the last entry are lost
    */
@@ -114,7 +120,8 @@ export class LocalSqlite {
     if (maxBytes !== this.#maxBytes || changes !== this.#records) this.#writing.close();
     this.#maxBytes = maxBytes;
     this.#records = changes;
-    // An earlier write that moved to a worker thread left no changes here.
+    // An earlier unrecorded write matters only if it left page changes for the next log entry. It
+    // may have left none, for example because it moved to a worker thread.
     this.#hasUnrecorded = !changes || (this.#hasUnrecorded && this.#versions.hasChanges);
     return this.#run(this.#writing, work, this.#writeLimits, settings);
   }
@@ -129,8 +136,8 @@ export class LocalSqlite {
   }
 
   /**
-   * Reads the state `at`, or else the newest committed state. Returns null if the read was not
-   * started and must run on a worker thread.
+   * Runs a read on the snapshot `at`, or on the newest committed state if `at` is null. Returns
+   * null if the read was not started and must run on a worker thread.
    */
   read(work: Work, settings: number, at: State | null): Done | Unfinished | null {
     if (at !== null) this.#reader.begin(at);
@@ -146,18 +153,21 @@ export class LocalSqlite {
     return this.#reading.onlyReads(statements, this.#readLimits, rights);
   }
 
-  /** Closes the write connection, whose cache is stale after an outside change of the state. */
+  /**
+   * Closes the write connection to discard its page cache. Call this when the pages are changed by
+   * anything other than that connection.
+   */
   closeWriter(): void {
     this.#writing.close();
   }
 
-  /** Discards the changes made since the last entry. */
+  /** Discards the changes that are not yet part of a log entry. */
   dropChanges(): void {
     this.#writing.close();
     this.takeRows();
   }
 
-  /** Closes both connections, as when the state is replaced. They reopen on demand. */
+  /** Closes the read and write connections. They reopen on demand. */
   reset(): void {
     this.#writing.close();
     this.#reading.close();
@@ -181,7 +191,7 @@ export class LocalSqlite {
       if (text !== undefined && this.#sqlite.functionCalls > functionCalls) this.#remember(text);
       return outcome;
     } catch (error) {
-      // SQLite may have crashed, with all its connections.
+      // Close both connections, because a crash of the SQLite instance invalidates all of them.
       this.reset();
       throw error;
     } finally {
@@ -190,8 +200,8 @@ export class LocalSqlite {
   }
 
   /**
-   * Routes the SQL `text` directly to worker threads from now on. This stays correct even if, after
-   * a schema change, the SQL no longer calls a user-defined function.
+   * Sends the SQL `text` directly to a worker thread from now on, because it called a user-defined
+   * function. If a schema change removes that call, the detour is unnecessary but harmless.
    */
   #remember(text: string): void {
     if (text.length > TEXT_LENGTH_MAX) return;
@@ -199,7 +209,7 @@ export class LocalSqlite {
     this.#forThreads.add(text);
   }
 
-  /** Opens the connection. Returns false if reading `main.db` exceeded the budget. */
+  /** Opens the connection. Returns false if reading `main.db` needs to move to a worker thread. */
   #opens(runner: LazyRunner): boolean {
     try {
       runner.open();

@@ -26,7 +26,7 @@ export interface LongCommand {
   readonly reader: Reader | undefined;
 }
 
-/** The settings and the clock of the newest state. */
+/** The PRAGMA values and the timestamp that a write inherits from the previous writes. */
 type WriteContext = Pick<LongWrite, 'settings' | 'clockMs'>;
 
 /** Options of `LongCommands`. */
@@ -47,7 +47,7 @@ export interface LongCommandsOptions {
 export class LongCommands {
   readonly #options: LongCommandsOptions;
   #next: LongCommand | null = null;
-  /** The state on which the thread works, or holds a transaction open. */
+  /** Keeps alive the database version that the worker's command or open transaction is based on. */
   #pin: Pin | null = null;
   /** Incremented when this node stops leading, so that late results of a worker are ignored. */
   #term = 0;
@@ -56,7 +56,7 @@ export class LongCommands {
     this.#options = options;
   }
 
-  /** Whether a transaction waits for its next command. */
+  /** Whether a command is running on the worker thread, or has left a transaction open there. */
   get isOpen(): boolean {
     return this.#pin !== null;
   }
@@ -66,8 +66,11 @@ export class LongCommands {
     this.#next = command;
   }
 
-  /** Runs the command from `give` on the worker thread. `done` is not called after `drop`. */
-  run(around: WriteContext, done: (written: Written, command: LongCommand) => void): void {
+  /**
+   * Runs the command that was passed to `give` on the worker thread. If `drop` is called in the
+   * meantime, `done` is never called.
+   */
+  run(context: WriteContext, done: (written: Written, command: LongCommand) => void): void {
     const command = must(this.#next, () => 'No command is waiting for a worker thread');
     this.#next = null;
     const { clock, longWork, onFailure, versions, limits, writeTimeoutMs } = this.#options;
@@ -78,7 +81,7 @@ export class LongCommands {
     this.#pin = pin;
     const timeoutMs = Math.max(1, Math.ceil(deadline - clock.now()));
     const job: LongWrite = {
-      ...around,
+      ...context,
       kind: 'write',
       work,
       from,

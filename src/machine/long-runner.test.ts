@@ -21,19 +21,19 @@ test('SQLite checks the time limit of a long statement even while it sorts', (t)
   const group = largeGroup();
   const { now } = clock;
   t.after(() => (clock.now = now));
-  let questions = 0;
+  let checks = 0;
   clock.now = () => {
-    questions++;
+    checks++;
     return now.call(clock);
   };
   for (const sql of ['SELECT a FROM t ORDER BY b', 'SELECT DISTINCT b || a FROM t']) {
-    questions = 0;
+    checks = 0;
     group.leader.read([sql]);
-    assert(questions > 100, `${questions}: ${sql}`);
+    assert(checks > 100, `only ${checks} time limit checks during ${sql}`);
   }
-  questions = 0;
+  checks = 0;
   group.write(['CREATE INDEX i ON t (b)']);
-  assert(questions > 100, `only ${questions} time limit checks during CREATE INDEX`);
+  assert(checks > 100, `only ${checks} time limit checks during CREATE INDEX`);
 });
 
 test('large sorts use temporary files', () => {

@@ -24,10 +24,10 @@ import { packSettings } from './settings.ts';
 import { sizeLimit } from './size-limit.ts';
 import { TemporaryFile } from './temporary-file.ts';
 
-/** Memory of SQLite for one statement; sorts and temporary tables that need more go to files. */
+/** SQLite's heap limit on a worker thread. Large sorts and temporary tables spill to files. */
 const HEAP_BYTES_MAX = 268_435_456;
 
-/** Memory for the pages that a write changes; more go to a file. */
+/** Memory limit for the pages that one write changes. Further pages spill to a temporary file. */
 const CHANGED_BYTES_MAX = 33_554_432;
 
 /**
@@ -37,12 +37,15 @@ const CHANGED_BYTES_MAX = 33_554_432;
 const LOG_BYTES_MAX = 268_435_456;
 
 /**
- * SQLite sorts up to one page cache of data in a single step that cannot be interrupted; 8 MB take
- * 60 ms.
+ * Limits the page cache to 8 MB. SQLite sorts as much data as fits in the cache in one step that
+ * cannot be interrupted, and sorting 8 MB takes 60 ms.
  */
 const PRAGMAS = 'PRAGMA cache_size = -8000; PRAGMA temp_store = file;';
 
-/** Added to the request timeout, so that the more specific statement timeout is reported first. */
+/**
+ * Extra time added to the request timeout. If the statement timeout is equally long, it then fires
+ * first and gives the client a more specific error.
+ */
 const SLACK_MS = 50;
 
 const READER = 'reader';
@@ -52,9 +55,9 @@ const WRITER = 'writer';
 export interface LongRunnerOptions {
   readonly module: WebAssembly.Module;
   readonly pages: SharedPages;
-  /** `main.db` for this thread. */
+  /** This thread's reader for the checkpointed database file, `main.db`. */
   readonly base: BaseFile;
-  /** This thread's reader number in `pages`. */
+  /** The number under which this thread is registered as a reader of the shared `pages`. */
   readonly reader: number;
   /** Directory for temporary files. */
   readonly directory: string;
@@ -74,14 +77,21 @@ export class LongRunner {
   readonly #sqlite: Sqlite;
   readonly #reading: LazyRunner;
   readonly #writing: LazyRunner;
-  /** Memory for changed pages. It is reused, because only garbage collection could free it. */
+  /**
+   * The buffer for changed pages. All writes reuse it, because a SharedArrayBuffer cannot be freed
+   * explicitly and unused ones would pile up until garbage collection.
+   */
   #memory: SharedArrayBuffer | null = null;
-  /** The term and options of the last write. */
+  /** The `term` of the previous write job. A different term invalidates the cached pages. */
   #term = 0;
+  /** The database size limit that is set on the write connection. */
   #maxBytes = 0;
+  /** Whether the write connection records changed rows. */
   #recordsRows = false;
   readonly #recorder: ChangeRecorder;
-  /** Lower bound for SQL's `now`. */
+  /**
+   * The earliest time that SQL date functions may use for 'now', so that it never runs backward.
+   */
   #clockMs = 0;
   /** The transaction that the last write left open. */
   #open: DetachedWriter | null = null;
@@ -115,7 +125,10 @@ export class LongRunner {
     });
   }
 
-  /** A thread has only two connections, so their use need not be tracked for eviction. */
+  /**
+   * Provides connections to the file `name`. Their use is not tracked, because a worker has only
+   * two connections and never needs to evict one.
+   */
   #connectionsTo(name: string, readOnly: boolean): Connections {
     return {
       open: () => this.#sqlite.open(name, { readOnly }),
@@ -140,7 +153,10 @@ export class LongRunner {
     }
   }
 
-  /** Sends a backup of the state `at` through `channel`. Returns an empty final piece. */
+  /**
+   * Streams a backup of the snapshot `at` through `channel`. Returns an empty array, because all
+   * bytes have been sent by then.
+   */
   backup({ at, content, channel }: LongBackup): Uint8Array {
     const send = sendTo(channel);
     const sqlite = this.#sqlite;
@@ -155,7 +171,7 @@ export class LongRunner {
       writeBackup(
         content,
         { reader: this.#reader, connect, vacuumed: () => this.#files.vacuumed },
-        // Concatenated gzip streams form a valid gzip file.
+        // Each piece can be compressed separately, as concatenated gzip streams are valid gzip.
         content.compress ? (piece) => send(gzipSync(piece)) : send,
       );
       return NO_BYTES;
@@ -169,8 +185,8 @@ export class LongRunner {
   }
 
   /**
-   * Executes a write on the newest state, or continues the open transaction. Calls `onExecuted` if
-   * the SQL has finished but its changes still have to be packed into several entries.
+   * Executes a write, or continues the open transaction. If the changes need several log entries,
+   * it calls `onExecuted` to report that the SQL has finished and only encoding remains.
    */
   write(job: LongWrite, timeoutMs: number, onExecuted = (): void => {}): Written {
     const writer = job.continues ? this.#open : this.#begin(job);
@@ -264,7 +280,8 @@ export class LongRunner {
       settings,
       from,
     );
-    // PRAGMA integrity_check reports an unreadable page as a result row, not as an error.
+    // Check for a storage failure even though nothing was thrown. PRAGMA integrity_check, for
+    // example, turns an unreadable page into a result row instead of an error.
     if (sqlite.failure !== null) throw sqlite.failure;
     return outcome;
   }
@@ -283,12 +300,13 @@ function pack(writer: DetachedWriter, entryBytes: number, onMore: () => void): P
   for (const body of writer.bodies(entryBytes)) {
     if (bodies.length === 1) onMore();
     const packed = packBody(body);
-    // Free the buffer now: the garbage collector does not account for its size.
+    // Free the uncompressed buffer now. The garbage collector does not know how large it is, so it
+    // might keep it for a long time.
     if (packed.bytes !== body) body.buffer.transfer(0);
     bytes += packed.bytes.length;
     if (bytes > LOG_BYTES_MAX) {
       const limit = `more than ${LOG_BYTES_MAX} bytes of log entries`;
-      const text = `the request changes too much at once: ${limit}; split it up`;
+      const text = `the request would create ${limit}; split it into smaller requests`;
       throw new QuorliteError('too-large', text);
     }
     bodies.push(packed);
@@ -296,7 +314,10 @@ function pack(writer: DetachedWriter, entryBytes: number, onMore: () => void): P
   return bodies;
 }
 
-/** The worker's file system: the database, named `READER` or `WRITER`, and temporary files. */
+/**
+ * SQLite's file system on a worker thread. The names `READER` and `WRITER` both open the database.
+ * Any other name opens a temporary file.
+ */
 class Files implements FileSystem {
   readonly exists = null;
   writer: DetachedWriter | null = null;

@@ -7,10 +7,12 @@ import { formatFromNumber } from '../result/format.ts';
 import { createRowsWriter } from '../result/rows-writer.ts';
 import type { PackedBody } from './entry.ts';
 
-/** A read that exceeded its budget on the main thread, or is known to take long. */
+/** A read for a worker thread. It was too slow for the main thread, or cannot run there. */
 export interface LongRead {
   readonly kind: 'read';
-  /** The state to read, pinned by the main thread; null for the newest committed state. */
+  /**
+   * The snapshot to read, which the main thread keeps alive. Null reads the latest committed data.
+   */
   readonly at: State | null;
   readonly work: Work;
   readonly from: Unfinished | null;
@@ -21,14 +23,22 @@ export interface LongRead {
   readonly channel: SharedArrayBuffer | null;
 }
 
-/** A long write. It runs on the newest state, which the main thread leaves unchanged meanwhile. */
+/**
+ * A write for a worker thread. It sees all earlier changes, committed or not. The main thread
+ * executes no other writes until it has finished.
+ */
 export interface LongWrite extends Omit<LongRead, 'kind' | 'at' | 'channel'> {
   readonly kind: 'write';
   readonly version: number;
   readonly pageCount: number;
-  /** If this differs from the previous write's term, the worker's cached pages may be stale. */
+  /**
+   * A counter that grows each time this node loses leadership. When it changes, the worker discards
+   * its cached pages, which may hold changes that were never committed.
+   */
   readonly term: number;
-  /** Lower bound for SQL's `now`. */
+  /**
+   * The earliest time that SQL date functions may use for 'now', so that it never runs backward.
+   */
   readonly clockMs: number;
   /** Maximum size of the database; 0 means no limit. */
   readonly maxBytes: number;
@@ -38,7 +48,7 @@ export interface LongWrite extends Omit<LongRead, 'kind' | 'at' | 'channel'> {
   readonly recordsRows: boolean;
 }
 
-/** A backup of a state that the main thread keeps pinned. */
+/** A backup job for a worker thread. The main thread keeps the snapshot `at` alive meanwhile. */
 export interface LongBackup {
   readonly kind: 'backup';
   readonly at: State;
@@ -50,9 +60,9 @@ export interface LongBackup {
 /** The outcome of a write. */
 export interface Written {
   readonly results: Uint8Array;
-  /** The new packed settings, or null if the request did not change them. */
+  /** The new PRAGMA values, encoded by `packSettings`, or null if the request changed none. */
   readonly settings: number | null;
-  /** Bodies of the entries that hold the changes, in order; empty when nothing changed. */
+  /** The page changes, split into one item per log entry. Empty if nothing changed. */
   readonly bodies: readonly PackedBody[];
   /** The changed rows, in order, or null if they were not recorded. */
   readonly rows: readonly PackedBody[] | null;
@@ -64,10 +74,11 @@ export interface Written {
 
 /** Runs long jobs on worker threads, or on the main thread in the simulator. */
 export interface LongWork {
-  /** `read` and `write` return a function that cancels the job, which then fails with an error. */
+  /** Starts a read. Returns a function that cancels it, which makes it fail with an error. */
   read(job: LongRead, timeoutMs: number, settle: Settle<Uint8Array>): () => void;
+  /** Starts a write. Returns a function that cancels it, which makes it fail with an error. */
   write(job: LongWrite, timeoutMs: number, settle: Settle<Written>): () => void;
-  /** Settles with the final piece. Returns a function that cancels the backup. */
+  /** Starts a backup; `settle` receives its last chunk. Returns a function that cancels it. */
   backup(job: LongBackup, settle: Settle<Uint8Array>): () => void;
   close(): Promise<void>;
 }
@@ -88,8 +99,8 @@ const BEGINS = /^\s*BEGIN\b/i;
 const ENDS = /\b(?:COMMIT|END|ROLLBACK)\b/i;
 
 /**
- * Whether the SQL text shows that the request leaves a transaction open, and so commits nothing.
- * False is inconclusive: only executing the request tells for certain.
+ * Predicts from the SQL text alone whether the request will commit nothing and leave a transaction
+ * open. Even if this returns false, the request may still leave one open.
  */
 export function leavesOpen({ work, continues }: Pick<LongWrite, 'work' | 'continues'>): boolean {
   const { statements } = work;
@@ -97,7 +108,7 @@ export function leavesOpen({ work, continues }: Pick<LongWrite, 'work' | 'contin
   return isInside && !statements.some(({ sql }) => ENDS.test(sql));
 }
 
-/** Whether one statement of `work` can be committed before another one begins. */
+/** Whether the request may consist of several statements that commit separately. */
 export function mayCommitParts({
   statements,
   transaction,

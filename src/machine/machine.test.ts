@@ -9,7 +9,7 @@ import { clock, LONG, madeGroup, type TestGroup, type TestNode, workOf } from '.
 const STAYS_OPEN = { mayStayOpen: true, key: null };
 const COUNT = 'SELECT count(*) FROM t';
 
-test('execute() changes nothing for readers before its entry is committed', () => {
+test('the changes of execute() are invisible to readers until their entry is committed', () => {
   const group = madeGroup();
   const results = group.write([['INSERT INTO t (b) VALUES (?)', 'x'], 'SELECT 1']);
   assert.deepEqual(results[0], { last_insert_id: 1, rows_affected: 1 });
@@ -46,7 +46,7 @@ test('an empty entry discards the incomplete transaction of an earlier leader', 
   group.compare();
 });
 
-test('persist() saves only complete transactions; the log supplies the rest', () => {
+test('persist() saves only complete transactions, and a restart replays the rest', () => {
   const group = madeGroup();
   group.execute([LONG]);
   const before = group.log.length;
@@ -80,8 +80,8 @@ test('follow() abandons a running worker job and ignores its result', () => {
 
 test('a worker failure fails the remaining statements and discards its changes', () => {
   const group = madeGroup();
-  const said = ['INSERT INTO t (b) VALUES (1)', `${LONG}; ${LONG}`, 'SELECT 1'];
-  assert.equal(group.execute(said), null);
+  const statements = ['INSERT INTO t (b) VALUES (1)', `${LONG}; ${LONG}`, 'SELECT 1'];
+  assert.equal(group.execute(statements), null);
   const { machine, work } = group.leader;
   machine.finish(({ entries, result }) => {
     group.append(entries);
@@ -160,7 +160,7 @@ test('the database contains only objects that clients have created', () => {
   assert.equal(group.leader.value('SELECT group_concat(name) FROM pragma_database_list'), 'main');
 });
 
-test('contentHash() is the same on all nodes for a held state', () => {
+test('contentHash() is the same on all nodes for a snapshot kept by holdNext()', () => {
   const group = madeGroup();
   const hash = (node: TestNode, index: number): string => {
     const hashes: string[] = [];
@@ -238,7 +238,7 @@ test('an open transaction is discarded when the leader changes', () => {
   assert.equal(group.leader.value(COUNT), 21);
 });
 
-test('a transaction sees writes made since the previous one on its thread', () => {
+test('a transaction sees the writes made since the previous transaction ended', () => {
   const group = madeGroup();
   const insert = ['INSERT INTO t (b) VALUES (1)'];
   group.write(insert);
@@ -253,7 +253,7 @@ test('a transaction sees writes made since the previous one on its thread', () =
   assert.equal(group.leader.value(COUNT), 5);
 });
 
-test('a transaction does not see changes that were lost with an earlier term', () => {
+test('a transaction does not see uncommitted changes that a leader change discarded', () => {
   const group = madeGroup();
   const { committed, leader } = group;
   goOn(group, ['BEGIN', 'CREATE TABLE lost (a)', 'CREATE INDEX i ON t (b)']);
@@ -261,8 +261,8 @@ test('a transaction does not see changes that were lost with an earlier term', (
   group.elect(group.node(1), committed);
   group.write(['CREATE TABLE kept (a)', 'CREATE TABLE other (a)']);
   group.elect(leader);
-  const said = ['BEGIN', 'INSERT INTO kept VALUES (1)', 'INSERT INTO lost VALUES (2)'];
-  assert.match(JSON.stringify(goOn(group, said)), /no such table: lost/);
+  const statements = ['BEGIN', 'INSERT INTO kept VALUES (1)', 'INSERT INTO lost VALUES (2)'];
+  assert.match(JSON.stringify(goOn(group, statements)), /no such table: lost/);
   goOn(group, ['COMMIT']);
   group.compare();
   assert.equal(group.leader.value('SELECT a FROM kept'), 1);
@@ -304,13 +304,13 @@ test('a database cannot grow beyond its limit, but can shrink when it is full', 
   assert.equal(group.leader.value(COUNT), 1);
 });
 
-test('a temporary table lives as long as its request, on a thread', () => {
+test('a temporary table exists only until the end of the request that created it', () => {
   const group = madeGroup();
-  const said = [
+  const statements = [
     'CREATE TEMP TABLE x (a); INSERT INTO x VALUES (1)',
     'INSERT INTO t (b) SELECT a FROM x',
   ];
-  assert.doesNotMatch(JSON.stringify(group.write(said)), /error/);
+  assert.doesNotMatch(JSON.stringify(group.write(statements)), /error/);
   assert.match(JSON.stringify(group.write(['INSERT INTO x VALUES (1)', LONG])), /no such table: x/);
   group.compare();
   assert.equal(group.leader.value(COUNT), 21);

@@ -42,14 +42,14 @@ import { TimeLimitedBase } from './time-limited-base.ts';
 
 /** Options of `DatabaseMachine`. */
 export interface DatabaseMachineOptions {
-  /** Must be open. Closing the machine closes it. */
+  /** The database file, which must already be open. `DatabaseMachine.close` closes it. */
   readonly main: MainFile;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly sqlite: SharedSqlite;
   /** A temporary file for page versions that do not fit in memory. */
   readonly spillPath: string;
-  /** Memory for page versions. */
+  /** The memory limit for cached and changed database pages. */
   readonly memoryBytes: number;
   readonly spillBytesMax: number;
   /** Time limit of one write request; other writes wait while it runs. */
@@ -59,13 +59,13 @@ export interface DatabaseMachineOptions {
   readonly makeLongWork: (versions: PageVersions) => LongWork;
 }
 
-/** How a command is executed. */
+/** Options for executing one command. */
 export interface CommandTerms {
   /** Whether the command may leave a transaction open. */
   readonly mayStayOpen: boolean;
   /** The idempotency key. If null, every retry is executed again. */
   readonly key: RequestKey | null;
-  /** If this client disconnects, a transaction that would stay open is rolled back at once. */
+  /** The waiting client. If it disconnects, a transaction it would leave open is rolled back. */
   readonly reader?: Reader | undefined;
 }
 
@@ -77,7 +77,7 @@ export interface BegunBackup {
   readonly end: () => void;
 }
 
-const ALONE: CommandTerms = { mayStayOpen: false, key: null };
+const DEFAULT_TERMS: CommandTerms = { mayStayOpen: false, key: null };
 
 /**
  * The replicated state machine of a SQLite database. It executes requests on the leader, applies
@@ -98,13 +98,13 @@ export class DatabaseMachine implements Machine {
   #sequence: Sequence;
   #replies: Replies;
   #applied: Index;
-  /** Entry bodies from a worker thread that are not yet applied to the newest state. */
+  /** Page changes from a worker thread, one item per entry. `added` applies each in turn. */
   #bodies: PackedBody[] = [];
   #holdsNext = false;
   /** Blocks checkpoints while the state is incomplete or being replaced, or the disk has failed. */
   #isBroken = false;
   readonly #callbacks = new PendingCallbacks();
-  /** Packed settings of the newest state, including changes since the last entry. */
+  /** The current PRAGMA values and `closedBy`, packed into a number. They may be uncommitted. */
   #settings: number;
 
   constructor(options: DatabaseMachineOptions) {
@@ -149,7 +149,7 @@ export class DatabaseMachine implements Machine {
     return this.#applied;
   }
 
-  /** The newest entry that changed the database. */
+  /** The log index of the database version that readers currently see. */
   get changedIndex(): Index {
     return this.#versions.committed;
   }
@@ -167,7 +167,7 @@ export class DatabaseMachine implements Machine {
     return this.#options.sqlite.facts;
   }
 
-  /** Bytes of the database as of the newest committed state. */
+  /** The size of the database in bytes, not counting uncommitted changes. */
   get bytes(): number {
     return this.#versions.pageCount * PAGE_BYTES;
   }
@@ -182,14 +182,14 @@ export class DatabaseMachine implements Machine {
   execute(
     work: Work,
     deadline: number,
-    { key, mayStayOpen, reader }: CommandTerms = ALONE,
+    { key, mayStayOpen, reader }: CommandTerms = DEFAULT_TERMS,
   ): Uint8Array | QuorliteError | null {
     const known = key === null ? null : this.#replies.find(key);
     if (known !== null) return known;
     if (this.closedBy !== 0) return moved();
     const request: ExecutedWork = { ...work, mode: 'write', mayStayOpen };
     if (!this.#long.isOpen) this.#abandon();
-    // Run it on a worker, which commits atomically, so that a retry cannot repeat a part of it.
+    // To be safe to retry, all statements must commit together. Only a worker thread ensures that.
     const isWhole = key !== null && mayCommitParts(work);
     const continues = this.#long.isOpen;
     if (continues || isWhole || leavesOpen({ work: request, continues })) {
@@ -207,13 +207,13 @@ export class DatabaseMachine implements Machine {
       this.#long.give({ work: request, from: outcome, deadline, key, reader });
       return null;
     } catch (error) {
-      // Earlier changes that are not yet in an entry are lost as well.
+      // The error is fatal, because it also lost the changes of earlier commands in this batch.
       this.#fail(error);
       return NO_BYTES;
     }
   }
 
-  /** The group whose database replaces this one, or 0. If set, commands are rejected. */
+  /** The id of the group that is replacing this database, or 0. If set, commands are rejected. */
   get closedBy(): GroupId {
     return closedBy(this.#settings);
   }
@@ -262,7 +262,7 @@ export class DatabaseMachine implements Machine {
       const { results, rest, settings, transaction } = written;
       if (settings !== null) this.#settings = settings;
       const result = rest === null ? results : null;
-      // `result` is null if only the statements before a transaction have finished.
+      // `result` is null if the request paused before a BEGIN. A retry then gets an error.
       if (key !== null && transaction === 'none') this.#replies.add(key, result);
       done({ entries: this.#makeAll(written), result, transaction });
     });
@@ -279,7 +279,7 @@ export class DatabaseMachine implements Machine {
     this.#versions.dropAfter(Math.max(this.#sequence.last.index, this.#versions.committed));
   }
 
-  /** Every node keeps the state after the next entry for a while; see `contentHash`. */
+  /** Makes every node keep a temporary snapshot as of the next entry, for `contentHash`. */
   holdNext(): void {
     this.#holdsNext = true;
   }
@@ -331,8 +331,8 @@ export class DatabaseMachine implements Machine {
   }
 
   /**
-   * Sends a backup of the committed state to `channel`; `settle` receives the final piece. The
-   * backup fails if memory pressure evicts that state first.
+   * Streams a backup of the committed data to `channel`; `settle` receives the last chunk. The
+   * backup fails if its snapshot has to be discarded to free memory.
    *
    * @throws {QuorliteError} `overloaded`
    */
@@ -344,7 +344,7 @@ export class DatabaseMachine implements Machine {
     const job: LongBackup = { kind: 'backup', at: plainState(state), content, channel };
     const end = this.#longWork.backup(job, {
       resolve: (last) => {
-        // The worker cannot detect that the state was evicted before it started.
+        // Check the snapshot here. A worker cannot tell if it was discarded before its job began.
         const { isHeld } = state;
         state.release();
         if (isHeld) settle.resolve(last);
@@ -380,7 +380,7 @@ export class DatabaseMachine implements Machine {
     });
   }
 
-  /** Keeps the newest committed state for a transaction that only reads. */
+  /** Takes a snapshot of the committed data, for a read-only transaction or a backup. */
   keep(share?: number): KeptState {
     return this.#versions.keep(share);
   }
@@ -395,7 +395,7 @@ export class DatabaseMachine implements Machine {
     return this.#sqlite.onlyReads(statements, rights);
   }
 
-  /** Verifies `main.db`, then hashes the whole state that was held at `index`. */
+  /** Verifies `main.db`, then hashes the snapshot that `holdNext` kept at log index `index`. */
   contentHash(index: Index, settle: Settle<string>): void {
     this.#held.hash(index, ({ error, result }) => {
       if (error === null) settle.resolve(result);
@@ -442,12 +442,12 @@ export class DatabaseMachine implements Machine {
     return true;
   }
 
-  /** Wall-clock time that never decreases: SQL's `now` must not run backward in the log. */
+  /** Returns the time for SQL's 'now': the wall clock, but never earlier than the last entry. */
   #calendar(): number {
     return Math.max(Math.floor(this.#options.clock.calendar()), this.#sequence.tip.clockMs);
   }
 
-  /** Drops a transaction of an earlier leader that will never be complete. */
+  /** Discards a transaction if an earlier leader logged only some of its entries. */
   #abandon(): void {
     if (!this.#sequence.isOpen) return;
     this.#sqlite.closeWriter();
@@ -464,9 +464,9 @@ export class DatabaseMachine implements Machine {
     return this.#sequence.make(body, { ...fields, clockMs, settings: this.#settings, replies });
   }
 
-  /** The entries of a command that a thread has executed. */
+  /** Yields the log entries for a command that a worker thread has executed. */
   *#makeAll(written: Pick<Written, 'bodies' | 'rows'>): Iterable<Uint8Array> {
-    // Pop each body as it enters the log, so that this list does not retain it.
+    // Reverse the lists, so that `pop` returns their items in the original order.
     const bodies = written.bodies.toReversed();
     const pieces = written.rows?.toReversed() ?? [];
     const length = Math.max(bodies.length, pieces.length, this.hasChanges ? 1 : 0);
@@ -478,7 +478,7 @@ export class DatabaseMachine implements Machine {
     }
   }
 
-  /** Applies `body` to the newest state. Closes the write connection, whose cache becomes stale. */
+  /** Applies an entry's page changes. Closes the write connection, whose cache becomes stale. */
   #change(index: Index, body: Uint8Array): void {
     if (body.length === 0) return;
     this.#sqlite.closeWriter();

@@ -5,8 +5,9 @@ import { FIRST_STATE, type State } from './sequence.ts';
 import { closedBy, settingsByte, withCloser } from './settings.ts';
 
 /*
- * The metadata that a checkpoint stores besides index and digest: u53 clock, u8 settings, u53 group
- * that closed the database (if settings bit 4 is set), and the kept replies (kept-replies.ts).
+ * Besides the log index and digest, a checkpoint stores this metadata, in order: the timestamp
+ * (u53), the settings (u8), the id of the group that is replacing this database (u53, present only
+ * if settings flag 4 is set), and the replies stored for retries (kept-replies.ts).
  */
 
 /** Encodes the digest and metadata to store with a checkpoint. */

@@ -1,6 +1,9 @@
 import { QuorliteError } from '../base/errors.ts';
 
-/** The error returned by a database that was replaced. The newest catalog names its successor. */
+/**
+ * Creates the error for a request to a database that is being replaced. The caller can look up the
+ * replacement in the catalog and retry there.
+ */
 export function moved(): QuorliteError {
-  return new QuorliteError('moved', 'this database is being replaced: try again');
+  return new QuorliteError('moved', 'this database is being replaced. Try again');
 }

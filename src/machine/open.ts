@@ -8,22 +8,25 @@ import type { SharedSqlite } from './shared-sqlite.ts';
 import type { ThreadSlots } from './thread-slots.ts';
 import { ThreadedWork } from './threaded-work.ts';
 
-/** Memory for page versions: pages that changed since the last checkpoint, and a cache. */
+/** Memory limit for cached pages and for pages that changed since the last checkpoint. */
 const PAGE_MEMORY_BYTES = 67_108_864;
 
-/** Disk space for page versions that old readers need. Beyond it, the oldest reader fails. */
+/**
+ * Maximum disk space for old page versions that long-running reads still need. If it runs out, the
+ * oldest read fails.
+ */
 const SPILL_BYTES_MAX = 4_294_967_296;
 
-/** How a database is opened. */
+/** Options of `openDatabase`. */
 export interface OpenDatabaseOptions {
   /** An existing directory used only by this database. */
   readonly directory: string;
-  /** Whether this process closed the database earlier, so that there is no crash to clean up. */
+  /** Whether this process closed the database cleanly earlier, so crash cleanup can be skipped. */
   readonly isSettled: boolean;
   readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Number of worker threads for long reads. Long writes get one more. All start on demand. */
+  /** Maximum number of worker threads for long reads. Long writes use a separate thread. */
   readonly readWorkers: number;
   readonly writeTimeoutMs: number;
   readonly limits: () => DatabaseLimits;

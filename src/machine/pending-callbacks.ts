@@ -1,8 +1,11 @@
-/** Pending callbacks. Each is called exactly once, at the latest when the machine closes. */
+/** Ensures that each registered callback is called exactly once, at the latest by `close`. */
 export class PendingCallbacks {
   readonly #answers = new Set<() => void>();
 
-  /** Wraps `done` so that it runs once. If still pending, `close` calls it with `otherwise()`. */
+  /**
+   * Returns a wrapper that calls `done` at most once. If that has not happened when `close` is
+   * called, `done` receives the value of `otherwise()`.
+   */
   add<T>(done: (outcome: T) => void, otherwise: () => T): (outcome: T) => void {
     const tell = (outcome: T): void => {
       if (this.#answers.delete(answer)) done(outcome);

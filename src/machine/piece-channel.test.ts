@@ -16,7 +16,7 @@ const SENDER = `
     parentPort.postMessage(new Uint8Array([0]));
   });`;
 
-test('receivePieces() returns every piece whole, in order, and the last one', async (t) => {
+test('receivePieces() yields each piece intact and in order, then the final one', async (t) => {
   const channel = makeChannel();
   const module = new URL('piece-channel.ts', import.meta.url).href;
   const workerData = { channel, lengths: LENGTHS, module };
@@ -34,12 +34,12 @@ test('receivePieces() returns every piece whole, in order, and the last one', as
   assert(received.every((piece, at) => piece.every((byte) => byte === (at + 1) % 7)));
 });
 
-test('receivePieces() rejects when there will be no last piece', async () => {
+test('receivePieces() rejects if the promise for the final piece rejects', async () => {
   const pieces = receivePieces(makeChannel(), Promise.reject(new Error('given up')));
   await assert.rejects(pieces.next(), /given up/);
 });
 
-test('a failure waits until the reader asks for the next piece', async () => {
+test('receivePieces() reports a failure only when the next piece is requested', async () => {
   const channel = makeChannel();
   const last = Promise.withResolvers<Uint8Array>();
   const pieces = receivePieces(channel, last.promise);

@@ -5,12 +5,14 @@
 
 import { NO_BYTES } from '../base/bytes.ts';
 
-/** Larger pieces are split into parts of this size. */
+/** The capacity of the shared buffer. A larger piece of a result is sent in several parts. */
 const PART_BYTES_MAX = 262_144;
 
-/** Header words: whether a part is ready, its length, and the bytes of the piece that remain. */
+/** Index of the header field that says whether the buffer is `EMPTY` or `FULL`. */
 const STATE = 0;
+/** Index of the header field with the number of bytes in the buffer. */
 const LENGTH = 1;
+/** Index of the header field with the number of bytes of the current piece not yet sent. */
 const REST = 2;
 const HEAD_BYTES = 16;
 
@@ -48,7 +50,8 @@ export async function* receivePieces(
   const ended = last.then((piece) => {
     end = piece;
   });
-  // Avoid an unhandled rejection: a busy consumer gets the error on its next read.
+  // Avoid an unhandled rejection if `last` fails while the consumer is busy. The consumer still
+  // gets the error when it asks for the next piece.
   ended.catch(() => {});
   let piece: Uint8Array = NO_BYTES;
   let length = 0;

@@ -16,9 +16,9 @@ export interface Query {
   /** Time limit of one statement; 0 means that only the request's limit applies. */
   readonly statementTimeoutMs: number;
   readonly timeoutMs: number;
-  /** The state to read, from `DatabaseMachine.keep`. Default: the newest committed state. */
+  /** The snapshot to read, from `DatabaseMachine.keep`. Default: the latest committed data. */
   readonly at?: KeptState | null;
-  /** Channel for streaming rows. If set, the result contains only the final piece. */
+  /** If set, rows are streamed through this shared buffer, and only the last chunk is returned. */
   readonly channel?: SharedArrayBuffer | undefined;
 }
 
@@ -42,7 +42,7 @@ export class Queries {
     this.#onFailure = options.onFailure;
   }
 
-  /** Runs `query` with the database's packed settings. Returns a function that cancels it. */
+  /** Runs `query` with the PRAGMA values encoded in `settings`. Returns a cancel function. */
   run(query: Query, settings: number, settle: Settle<Uint8Array>): () => void {
     const { at = null, channel = null, timeoutMs, statementTimeoutMs } = query;
     const work = { ...query.work, mode: 'read' } as const;

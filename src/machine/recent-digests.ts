@@ -5,12 +5,12 @@ const COUNT = 16_384;
 
 const DIGEST_BYTES = 16;
 
-/** Initial buffer size. Most databases receive few entries while they are open. */
+/** Initial size of the digest buffer. It starts small, because most databases get few writes. */
 const FIRST_BYTES = 1024;
 
-/** The digests after the most recent entries, used to compare nodes. */
+/** Remembers the state digest at each recent log index, so that nodes can be compared. */
 export class RecentDigests {
-  /** Ring buffer of up to `COUNT` log indexes, parallel to `#digests`. */
+  /** A ring buffer that holds the log index of each digest in `#digests`. */
   readonly #indexes: number[] = [];
   #digests = Buffer.alloc(FIRST_BYTES);
   #next = 0;
@@ -25,8 +25,8 @@ export class RecentDigests {
   }
 
   /**
-   * The digest after `index`, hexadecimal; null when that entry is too old. Entries without changes
-   * (a membership, a new leader's first one) have no digest of their own.
+   * Returns the hexadecimal state digest at log index `index`, or null if that entry is too old.
+   * No-op and configuration entries have no digest of their own, and get that of the entry before.
    */
   at(index: Index): string | null {
     for (let number = this.#next - 1; number >= Math.max(0, this.#next - COUNT); number--) {

@@ -1,7 +1,7 @@
 import type { Work } from '../command/command.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../result/format.ts';
 
-/** Rolls back a transaction that its client has abandoned. */
+/** The request that is executed to roll back a transaction whose client has abandoned it. */
 export const ROLLBACK: Work = {
   statements: [{ sql: 'ROLLBACK', positional: [], named: [] }],
   transaction: false,

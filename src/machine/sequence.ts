@@ -13,11 +13,14 @@ import {
 } from './entry.ts';
 import { RecentDigests } from './recent-digests.ts';
 
-/** The state after an entry, apart from the database pages. */
+/** The database's metadata as of one log entry. */
 export interface State {
   readonly index: Index;
   readonly digest: string;
-  /** The latest timestamp of any entry: SQL's `now` must not run backward under a new leader. */
+  /**
+   * The latest entry timestamp so far. A new leader never uses an earlier time for SQL's 'now',
+   * even if its own clock is behind.
+   */
   readonly clockMs: number;
   readonly settings: number;
   /** Whether the entry was the last of its transaction. */
@@ -37,7 +40,7 @@ interface Own extends State, Pick<Fields, 'holds' | 'replies' | 'rows'> {
 export interface Step extends Pick<Fields, 'clockMs' | 'ends' | 'holds' | 'replies' | 'rows'> {
   /** Whether the entry changes the database. */
   readonly isChange: boolean;
-  /** Changes to apply; null when the newest state has them already. */
+  /** The page changes to apply, or null if this node created the entry and already has them. */
   readonly body: Uint8Array | null;
   /** Whether the changes of an earlier, incomplete transaction must be discarded first. */
   readonly drops: boolean;
@@ -63,8 +66,9 @@ export class Sequence {
   #complete: State;
   /** The state after the newest entry, committed or not. */
   #tip: State;
-  /** Uncommitted entries created here, oldest first. The first `#addedCount` are in the log. */
+  /** The uncommitted entries that this node created as leader, oldest first. */
   #own: Own[] = [];
+  /** How many of the entries in `#own` have been appended to the log. */
   #addedCount = 0;
   readonly #recent = new RecentDigests();
 
@@ -99,12 +103,12 @@ export class Sequence {
     this.#tip = this.#last;
   }
 
-  /** The digest after `index`, hexadecimal; null when that entry is too old. */
+  /** Returns the hexadecimal state digest at log index `index`, or null if it is too old. */
   digestAt(index: Index): string | null {
     return this.#recent.at(index);
   }
 
-  /** Creates the next entry on top of the newest one. The caller must then call `added`. */
+  /** Encodes the next log entry. The caller must append it to the log and then call `added`. */
   make(body: PackedBody, fields: Fields): Uint8Array {
     const data = encodeEntry({ ...fields, base: this.#tip.digest }, body);
     const isChange = body.bytes.length > 0;
@@ -142,7 +146,7 @@ export class Sequence {
       this.#advance(own);
       return { ...own, body: null, drops: false };
     }
-    const entry = understand(index, data);
+    const entry = decodeOrThrow(index, data);
     const { base, body, begins, ends, clockMs, settings } = entry;
     if (base !== this.#last.digest) throw this.#diverged(index, base);
     const drops = begins && this.isOpen;
@@ -162,13 +166,13 @@ export class Sequence {
     return new QuorliteError(
       'diverged',
       `Cannot apply entry ${index}: it expects the state digest ${base}, but this node has ` +
-        `${digest} at index ${own}. This is a bug: please report it. Compare the ` +
+        `${digest} at index ${own}. This is a bug. Please report it. Compare the ` +
         'other nodes with `quorlite verify`, then start this node with an empty data directory',
     );
   }
 }
 
-function understand(index: Index, data: Uint8Array): DecodedEntry {
+function decodeOrThrow(index: Index, data: Uint8Array): DecodedEntry {
   const entry = decodeEntry(data);
   if (entry === 'newer') {
     throw new QuorliteError(

@@ -34,9 +34,12 @@ export interface SqliteFacts {
   readonly functionNames: readonly string[];
 }
 
-/** SQLite on the thread of the event loop: one instance for all databases of the process. */
+/** The SQLite instance of the main thread, shared by all databases of the process. */
 export class SharedSqlite {
-  /** The clock of the database that is running a request, in milliseconds since 1970. */
+  /**
+   * Returns the time for SQL's 'now', in milliseconds since 1970. Each database installs its own
+   * function here before it runs a request.
+   */
   calendar: () => number = () => 0;
   /** The user-defined functions, or null if there are none. */
   readonly functions: FunctionsFile | null;
@@ -49,7 +52,8 @@ export class SharedSqlite {
   readonly #owners = new Set<ConnectionOwner>();
 
   constructor({ functions = null, random }: SharedSqliteOptions = {}) {
-    // User-defined functions cannot be interrupted, so a call moves the request to a worker.
+    // A user-defined function cannot be interrupted and could block the event loop. On this thread,
+    // replace each one with a stub that makes the request move to a worker.
     const leave = (): never => {
       this.functionCalls++;
       throw new OverBudget();
@@ -66,7 +70,10 @@ export class SharedSqlite {
     });
   }
 
-  /** Provides connections to a file. Beyond the limit, the least recently used one is closed. */
+  /**
+   * Returns a factory for connections to one database file. If too many connections are open across
+   * all databases, opening another closes the least recently used one.
+   */
   connectionsTo(openFile: OpenFile, options: OpenOptions): Connections {
     return {
       open: (owner) => this.#open(owner, openFile, options),
@@ -120,7 +127,10 @@ export class SharedSqlite {
   }
 }
 
-/** A database file is registered only while its connection is being opened. */
+/**
+ * SQLite's file system on the main thread. A database file can be found by name only while its
+ * connection is being opened. Temporary files are kept in memory.
+ */
 class SharedFiles implements FileSystem {
   readonly exists = null;
   readonly #files: ReadonlyMap<string, OpenFile>;

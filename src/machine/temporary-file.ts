@@ -4,8 +4,8 @@ import { SpillFile } from '../pages/spill-file.ts';
 let count = 0;
 
 /**
- * The first bytes of a file stay in memory. That is enough for the journal of a small transaction,
- * where creating a file would take longer than the transaction itself.
+ * This many bytes at the start of a temporary file are kept in memory. The journal of a small
+ * transaction fits, which avoids creating a real file. That would take longer than the transaction.
  */
 const MEMORY_BYTES = 32_768;
 
@@ -13,7 +13,7 @@ const MEMORY_BYTES = 32_768;
 export class TemporaryFile implements VirtualFile {
   readonly #heap: Heap;
   readonly #start: Buffer = Buffer.alloc(MEMORY_BYTES);
-  /** Holds the bytes that do not fit in `#start`. */
+  /** The disk file that holds everything after the first `MEMORY_BYTES`. */
   readonly #file: SpillFile;
   #size = 0;
 
@@ -33,19 +33,20 @@ export class TemporaryFile implements VirtualFile {
    */
   copy(offset: number, length: number, into: Uint8Array, at: number): number {
     const available = Math.max(0, Math.min(length, this.#size - offset));
-    const near = nearOf(offset, available);
-    if (near > 0) this.#start.copy(into, at, offset, offset + near);
-    const far = available - near;
-    if (far > 0) this.#file.read(offset + near - MEMORY_BYTES, far, into, at + near);
+    const inMemory = bytesInMemory(offset, available);
+    if (inMemory > 0) this.#start.copy(into, at, offset, offset + inMemory);
+    const onDisk = available - inMemory;
+    if (onDisk > 0) this.#file.read(offset + inMemory - MEMORY_BYTES, onDisk, into, at + inMemory);
     return available;
   }
 
   write(from: number, length: number, offset: number): void {
     const { bytes } = this.#heap;
-    const near = nearOf(offset, length);
-    if (near > 0) this.#start.set(bytes.subarray(from, from + near), offset);
-    const far = length - near;
-    if (far > 0) this.#file.write(offset + near - MEMORY_BYTES, far, bytes, from + near);
+    const inMemory = bytesInMemory(offset, length);
+    if (inMemory > 0) this.#start.set(bytes.subarray(from, from + inMemory), offset);
+    const onDisk = length - inMemory;
+    if (onDisk > 0)
+      this.#file.write(offset + inMemory - MEMORY_BYTES, onDisk, bytes, from + inMemory);
     this.#size = Math.max(this.#size, offset + length);
   }
 
@@ -71,13 +72,13 @@ export class TemporaryFile implements VirtualFile {
     this.#file.close();
   }
 
-  // Nothing to do: the file is private and need not survive a crash.
+  // These methods do nothing, because the file is not shared and need not survive a crash.
   sync(): void {}
   unlock(): void {}
   committed(): void {}
 }
 
-/** How many of `length` bytes from `offset` on are in memory. */
-function nearOf(offset: number, length: number): number {
+/** Returns how many of the `length` bytes at `offset` lie in the in-memory part of the file. */
+function bytesInMemory(offset: number, length: number): number {
   return Math.max(0, Math.min(length, MEMORY_BYTES - offset));
 }

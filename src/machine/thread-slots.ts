@@ -19,7 +19,10 @@ export class ThreadSlots {
     return this.#taken;
   }
 
-  /** Takes a slot for a new thread. If none is free, returns false and calls `again` later. */
+  /**
+   * Takes a slot for a new thread. If none is free, returns false and calls `again` once a slot is
+   * freed, so that the caller can retry.
+   */
   take(again: () => void): boolean {
     if (this.#taken < this.#max) {
       this.#taken++;

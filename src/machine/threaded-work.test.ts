@@ -27,7 +27,10 @@ function threadedNode(t: TestContext, given: Partial<TestNodeOptions> = {}): Tes
   return node;
 }
 
-/** Like `threadedNode`, but waits for a worker to start, because jobs are timed only after that. */
+/**
+ * Creates a node and waits until its worker thread has started. A job's time limit does not begin
+ * to run before then.
+ */
 async function startedNode(t: TestContext): Promise<TestNode> {
   const node = threadedNode(t);
   await read(node, `${ENDLESS} SELECT x FROM n LIMIT 9999`);
@@ -68,7 +71,7 @@ test('an endless statement stops at its time limit, and its thread is reused', a
   assert.match(await read(node, `${ENDLESS} SELECT x FROM n LIMIT 9999`), /\[9999\]\]\}$/);
 });
 
-test('a thread that cannot be interrupted is ended a second after its limit', async (t) => {
+test('a thread that cannot be interrupted is terminated 1 s after its timeout', async (t) => {
   const node = await startedNode(t);
   const stuck = read(node, "SELECT instr(zeroblob(9000000), zeroblob(4000000) || x'01')", 50);
   clock.advance(1050);
@@ -76,7 +79,7 @@ test('a thread that cannot be interrupted is ended a second after its limit', as
   assert.match(await read(node, `${ENDLESS} SELECT x FROM n LIMIT 9999`), /\[9999\]\]\}$/);
 });
 
-test('a thread reads a state that is kept', async (t) => {
+test('a worker thread can read a snapshot from keep()', async (t) => {
   const node = threadedNode(t);
   const kept = node.machine.keep();
   assert.match(await read(node, `${ENDLESS} SELECT x FROM n LIMIT 9999`, 0, kept), /\[9999\]/);
@@ -128,7 +131,7 @@ test('a long write fails at its time limit and is rolled back', async (t) => {
   assert.equal(count, 0);
 });
 
-test('the statements of a long write share one time limit; finished ones stay', async (t) => {
+test('a long write has one time limit, and statements that finish in time succeed', async (t) => {
   const endless = `CREATE TABLE t AS ${ENDLESS} SELECT x FROM n`;
   const texts = [
     `CREATE TABLE d AS ${ENDLESS} SELECT x FROM n LIMIT 9999`,
@@ -139,7 +142,8 @@ test('the statements of a long write share one time limit; finished ones stay', 
   const node = threadedNode(t, { writeTimeoutMs: 100 });
   const { result } = await execute(node, texts, 60_000);
   assert.match(result, /^\{\},\{"error":"[^"]*timeout: /);
-  // If the first statement was slow, the request timeout stops the second one too.
+  // The request timeout stops the last two statements. It also stops the second statement if the
+  // first was slow, so there can be three such errors.
   const stopped = result.match(/"timeout: the request was stopped after 100 ms"/g) ?? [];
   assert.ok(stopped.length >= 2, result);
 });

@@ -9,18 +9,24 @@ import type { ThreadSlots } from './thread-slots.ts';
 import { Threads } from './threads.ts';
 
 /**
- * Maximum read workers. `PageVersions` allows 64 reading threads, and that must also cover the main
- * thread and threads that are being stopped.
+ * Maximum number of worker threads for reads. At most 64 threads can read a database's pages, and
+ * some of those are needed for the main thread, other workers and workers that are being stopped.
  */
 const READ_WORKERS_MAX = 40;
 
-/** Maximum concurrent streamed results and backups. Each occupies a thread until fully read. */
+/**
+ * Maximum number of streamed results and backups at a time. Each occupies a worker thread until its
+ * client has read all of it.
+ */
 const STREAMS_MAX = 8;
 
-/** How long a stream waits for a thread; the running streams may take hours. */
+/**
+ * How long a new stream waits for a free thread before it fails. Without this limit it could wait
+ * hours for a running stream to end.
+ */
 const STREAM_WAIT_MS = 30_000;
 
-/** Time limit of a backup: one day. By then the client or the snapshot is probably gone. */
+/** Time limit of a backup: one day. A backup that takes longer has probably been abandoned. */
 const BACKUP_MS = 86_400_000;
 
 /** Maximum number of jobs waiting for a thread. */
@@ -31,7 +37,7 @@ export interface WorkerData {
   readonly module: WebAssembly.Module;
   readonly pages: SharedPages;
   readonly main: SharedMainFile;
-  /** This thread's reader number in `pages`. */
+  /** The number under which this thread is registered as a reader of the shared `pages`. */
   readonly reader: number;
   /** Directory for temporary files. */
   readonly directory: string;
@@ -81,7 +87,7 @@ export class ThreadedWork implements LongWork {
     };
     const countMax = Math.min(readWorkers, READ_WORKERS_MAX);
     this.#readers = new Threads({ ...common, countMax, letsEnd: true });
-    // Add one, because `Threads` always reserves a thread for short jobs.
+    // Streams are long jobs, and a pool always reserves one thread for short jobs, so add one.
     const streams = { countMax: STREAMS_MAX + 1, waitMsMax: STREAM_WAIT_MS, areLong: true };
     this.#streams = new Threads({ ...common, ...streams, letsEnd: false });
     const keeps = ({ transaction }: Written): boolean => transaction === 'open';
@@ -96,9 +102,10 @@ export class ThreadedWork implements LongWork {
   }
 
   write(job: LongWrite, timeoutMs: number, settle: Settle<Written>): () => void {
-    // Only one write runs at a time. Cancel any left over from an earlier term as leader.
+    // Only one write may run at a time. The previous one can still be running if this node lost
+    // leadership during it, so cancel it.
     this.#endWrite();
-    // The whole request gets the time limit of one statement, because other writes wait for it.
+    // Apply the per-statement time limit to the whole request, because it blocks all other writes.
     this.#endWrite = this.#writer.run(job, { timeoutMs, workMs: job.statementMs }, settle);
     return this.#endWrite;
   }

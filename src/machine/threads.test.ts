@@ -94,7 +94,7 @@ test('run() passes the remaining time to the thread', async (t) => {
   assert.deepEqual(await Promise.all([first, second, third]), ['a 1 50', 'b 1 40', 'c 1 40']);
 });
 
-test('a thread that does not end in time is replaced a second later', async (t) => {
+test('a thread whose job ignores its time limit is replaced a second later', async (t) => {
   const fixture = new Fixture(t);
   const endless = fixture.run('spin');
   const next = fixture.run('a', { timeoutMs: 10_000, workMs: 50 });
@@ -146,7 +146,8 @@ test('long jobs leave one thread free for short jobs', async (t) => {
     return ended;
   });
   const short = fixture.run('a', time);
-  // The third long job exceeds the limit and is requeued; a second later, so is the fourth.
+  // Only two long jobs may run at once. The third is requeued after running for one second, and the
+  // fourth after another second.
   fixture.clock.advance(1000);
   fixture.clock.advance(1000);
   assert.match(await short, /^a /);
@@ -222,14 +223,15 @@ test('an idle thread yields its slot to another database, unless it holds state'
     [idle, keeper, waiting].map(({ threads }) => threads.count),
     [0, 1, 1],
   );
-  // This job replaces the idle thread. Both threads then hold state, so a third job times out.
+  // This job takes the slot of the idle thread. Both remaining threads then hold state and cannot
+  // be stopped, so the next job gets no slot and times out.
   assert.match(await idle.run('keep'), /^keep 2 /);
   const late = waiting.run('c');
   waiting.clock.advance(100);
   assert.match(await late, /^timeout: .*no thread was free/);
 });
 
-test('the time that a thread needs to start does not count for its job', async (t) => {
+test('thread startup does not count toward the time limit of the first job', async (t) => {
   const { threads, clock } = new Fixture(t, { tellsStart: true });
   const settle = Promise.withResolvers<string>();
   threads.run('short', { timeoutMs: 10_000, workMs: 50 }, settle);

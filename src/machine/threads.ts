@@ -5,13 +5,13 @@ import { type ErrorCode, messageOf, QuorliteError } from '../base/errors.ts';
 import type { Settle } from '../base/settle.ts';
 import type { ThreadSlots } from './thread-slots.ts';
 
-/** How much longer than allowed a job may take before its thread is ended by force. */
+/** How long a job may overrun its time limit before its thread is terminated. */
 const GRACE_MS = 1000;
 
 /** A job counts as long after running for this time. Must not exceed `GRACE_MS`. */
 const LONG_MS = 1000;
 
-/** A thread is stopped after being idle for this time, because it costs 15 MiB. */
+/** A thread that is idle for this long is stopped, to free its 15 MiB of memory. */
 const IDLE_MS = 60_000;
 
 /** A job as sent to a thread, with its remaining time. */
@@ -25,7 +25,10 @@ export type Answered<Result> =
   | { readonly result: Result }
   /** A new thread has loaded its code, and begins its first job. */
   | 'started'
-  /** The part limited by `workMs` is done. The rest may run until the job's deadline. */
+  /**
+   * The job has finished its main work, so its `workMs` limit no longer applies. It may use the
+   * time until its deadline to prepare the result.
+   */
   | 'nearly done'
   | { readonly code: ErrorCode; readonly error: string };
 
@@ -33,9 +36,12 @@ export type Answered<Result> =
 export interface ThreadsOptions<Result, WorkerData> {
   /** The thread limit shared by all databases. */
   readonly slots: ThreadSlots;
-  /** Whether the thread still holds state after this result, so its slot must not be reclaimed. */
+  /**
+   * Returns whether the thread still holds state, such as an open transaction, after this result.
+   * Such a thread is not stopped to make room for another pool's thread.
+   */
   readonly keeps: (result: Result) => boolean;
-  /** The module that a thread runs. It answers each `Asked`, in order, with an `Answered`. */
+  /** The module that each thread runs. It must reply to each job with an `Answered` message. */
   readonly url: URL;
   /** Returns the `workerData` for each new thread. */
   readonly begin: () => WorkerData;
@@ -48,11 +54,14 @@ export interface ThreadsOptions<Result, WorkerData> {
   readonly waitMsMax: number;
   readonly clock: Clock;
   /**
-   * If true, a cancelled job keeps running until it counts as long, because replacing the thread
-   * costs more. If false, its thread is stopped at once.
+   * If true, a cancelled job may run for up to `LONG_MS` in total, because letting a short job
+   * finish is cheaper than replacing its thread. If false, cancelling stops the thread at once.
    */
   readonly letsEnd: boolean;
-  /** If true, all jobs count as long from the start and are never restarted. */
+  /**
+   * If true, every job is treated as long-running from the start. It then never uses the thread
+   * reserved for short jobs, and so is never aborted and restarted.
+   */
   readonly areLong: boolean;
   /** If true, a new thread sends the message `started`, and its first job is timed from then. */
   readonly tellsStart: boolean;
@@ -82,7 +91,9 @@ interface Thread<Message, Result, WorkerData> {
   readonly worker: Worker;
   readonly data: WorkerData;
   job: Job<Message, Result> | null;
-  /** Fires when the job becomes long or times out, or when the thread has been idle too long. */
+  /**
+   * Fires when the job has run for `LONG_MS` or timed out, or the thread has been idle too long.
+   */
   timer: Timer | null;
 }
 
@@ -90,8 +101,9 @@ interface Thread<Message, Result, WorkerData> {
  * A thread pool for work that would block the event loop. Threads start on demand, run one job at a
  * time, and are terminated and replaced when a job does not finish in time.
  *
- * In a pool of several threads, one is reserved for short jobs. A job that becomes long there is
- * aborted, and restarted when another long job finishes. Jobs must therefore be safe to repeat.
+ * In a pool of several threads, one is reserved for short jobs. A job that runs on that thread for
+ * more than `LONG_MS` is aborted, and restarted when another long job finishes. Jobs must therefore
+ * be safe to repeat.
  */
 export class Threads<Message, Result, WorkerData> {
   readonly #options: ThreadsOptions<Result, WorkerData>;
@@ -108,7 +120,7 @@ export class Threads<Message, Result, WorkerData> {
     this.#options = options;
   }
 
-  /** How many threads there are now. */
+  /** The current number of threads in the pool. */
   get count(): number {
     return this.#threads.size;
   }
@@ -202,7 +214,8 @@ export class Threads<Message, Result, WorkerData> {
       return;
     }
     this.#give(thread, job);
-    // On a busy machine, starting the thread can take longer than a short job's time limit.
+    // On a busy machine, starting a thread can take longer than a short job may run. Until the
+    // thread reports that it has started, enforce only the job's overall deadline.
     if (isNew && this.#options.tellsStart)
       this.#bound(thread, job.deadline - this.#options.clock.now());
   }

@@ -1,4 +1,4 @@
-/** A thread for work that would hold up the event loop; see `threaded-work.ts`. */
+/** The entry point of worker threads, which run SQL that would block the main event loop. */
 
 import { flushCompileCache } from 'node:module';
 import { parentPort, workerData } from 'node:worker_threads';
@@ -12,7 +12,10 @@ import type { LongBackup, LongRead, LongWrite, Written } from './long-work.ts';
 import type { WorkerData } from './threaded-work.ts';
 import type { Answered, Asked } from './threads.ts';
 
-/** Target entry size: small enough to send between heartbeats and apply between other events. */
+/**
+ * The target size of a log entry. Large writes are split into entries of this size, so that sending
+ * or applying one does not delay heartbeats and other events.
+ */
 const ENTRY_BYTES = 1_048_576;
 
 const port = must(parentPort, () => 'This module must be started as a worker');
@@ -60,7 +63,8 @@ function transferable(result: Uint8Array | Written): ArrayBuffer[] {
     'bodies' in result
       ? [...result.bodies, ...(result.rows ?? [])].map(({ bytes }) => bytes)
       : [result];
-  // Skip shared buffers: Node pools small ones, and `NO_BYTES` is a global constant.
+  // Transferring a buffer makes it unusable on this thread, so skip those that other code may use:
+  // slices of Node's buffer pool, and the shared empty array `NO_BYTES`.
   return parts
     .filter(({ buffer, byteLength }) => byteLength > 0 && buffer.byteLength === byteLength)
     .map(({ buffer }) => buffer as ArrayBuffer);

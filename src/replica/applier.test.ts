@@ -63,7 +63,7 @@ test('advance() applies entries immediately, and never twice', () => {
   assert.equal(applier.applied, 4);
 });
 
-test('advance() leaves no-ops and configurations out but covers their indexes', () => {
+test('advance() skips no-op and configuration entries, but counts them as applied', () => {
   const { machine, applier, told } = setup([entry(1, 'noop'), entry(2), entry(3, 'config')]);
   applier.advance(3);
   assert.deepEqual(machine.ranges, [{ entries: [2], through: 3 }]);
@@ -74,7 +74,7 @@ test('advance() yields to other events during a long backlog', () => {
   const { machine, applier, clock } = setup(entriesThrough(30));
   const through = (): Index[] => machine.ranges.map((range) => range.through);
   applier.advance(29);
-  // Further commits must not make the applier resume early.
+  // The applier has yielded to the event loop. Another commit must not make it resume early.
   applier.advance(30);
   assert.deepEqual(through(), [4, 8, 12]);
   clock.settle();
@@ -92,7 +92,7 @@ test('S3: pause() stops applying entries, and resume() continues from the new st
   assert.deepEqual(machine.ranges.at(-1), { entries: [20], through: 20 });
 });
 
-test('resume() does not wait for entries that the log lost together with the state', () => {
+test('resume() does not wait for committed entries that are no longer in the log', () => {
   const log = entriesThrough(4);
   const { applier, told } = setup(log);
   applier.advance(4);
@@ -105,7 +105,7 @@ test('resume() does not wait for entries that the log lost together with the sta
   assert.deepEqual(told, ['4 entries through 4', '1 entries through 3']);
 });
 
-test('a machine that rejects entries is reported as damaged, and gets none until resume()', () => {
+test('if apply() fails, the applier reports damage and pauses until resume()', () => {
   const { machine, applier, told } = setup(entriesThrough(9));
   machine.damagedFrom = 3;
   applier.advance(2);

@@ -6,12 +6,15 @@ import type { Machine } from './machine.ts';
 /** Maximum time spent applying entries before yielding to the event loop. */
 const TURN_MS = 5;
 
-/** Entries applied between clock checks. Even a small entry can take 10 ms. */
+/**
+ * How many entries are applied between checks of the elapsed time. The number is low because even a
+ * small entry can take 10 ms.
+ */
 const RANGE_ENTRIES_MAX = 4;
 
 /** The replica operations that the applier uses. */
 export interface ApplierPort {
-  /** Committed entries in (after, through]. */
+  /** Returns the committed entries with an index above `after`, up to and including `through`. */
   entries(after: Index, through: Index): readonly Entry[];
   /** Index of the last entry of the log. */
   last(): Index;
@@ -60,8 +63,9 @@ export class Applier {
   }
 
   /**
-   * Continues after `pause` from index `applied`, which a restore may have changed. Does not wait
-   * for entries beyond the end of the log.
+   * Resumes applying entries after `pause`. `applied` is the state machine's current index, which
+   * may have changed if a snapshot was restored. If the log has become shorter, applying stops at
+   * its new end.
    */
   resume(applied: Index): void {
     this.#paused = false;
@@ -89,7 +93,10 @@ export class Applier {
     const end = Math.min(this.#target, this.#applied + RANGE_ENTRIES_MAX);
     const range = this.#port.entries(this.#applied, end);
     const through = range.at(-1)?.index;
-    assert(through !== undefined, () => `No entries in (${this.#applied}, ${this.#target}]`);
+    assert(
+      through !== undefined,
+      () => `The log has no entries in (${this.#applied}, ${this.#target}]`,
+    );
     const normal = range.filter(({ kind }) => kind === 'normal');
     if (!this.#machine.apply(normal, through)) {
       this.#paused = true;

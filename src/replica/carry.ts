@@ -2,20 +2,24 @@ import type { GroupId } from '../base/ids.ts';
 import type { Deferred, Effects, Write } from '../raft/effects.ts';
 import type { CoreMessage } from './core.ts';
 
-/** The network and disk operations that execute a core's effects. */
+/** The network and disk operations that `Carry` performs on behalf of the consensus core. */
 export interface CarryPort {
   readonly group: GroupId;
   /** Queues a message for the network; it may be lost. */
   send(message: CoreMessage): void;
-  /** Queues a write; `done` is called once it is durable, in order, possibly within `flush`. */
+  /**
+   * Queues a journal write and calls `done` once it is durable. Writes complete in order, and
+   * `done` may run synchronously while the journal is being flushed.
+   */
   append(group: GroupId, write: Write, done: () => void): void;
-  /** Reports that all writes up to number `ticket` are durable. */
+  /** Reports that all writes with a sequence number up to `ticket` are durable. */
   durable(ticket: number): void;
 }
 
 /**
- * Turns the effects of a core into disk and network calls. This is the only code that enforces the
- * order "durable before promised" (protocol: persistence ordering):
+ * Performs the disk writes and network sends that the consensus core requests. This is the only
+ * code that ensures that a vote or entry is durable before other nodes are told that it is stored
+ * (protocol: persistence ordering):
  *
  * 1. messages that need no write are queued for the network; the host flushes them before the
  *    disk is waited for, so that followers write while the leader does;
@@ -31,7 +35,7 @@ export class Carry {
     this.#port = port;
   }
 
-  /** How many messages wait for the disk. */
+  /** The number of messages that cannot be sent until a disk write is durable. */
   get held(): number {
     return this.#held.length;
   }

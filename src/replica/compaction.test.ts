@@ -57,7 +57,7 @@ class Fixture {
     });
   }
 
-  /** The leader sends entries, which are applied. */
+  /** Appends and applies `count` entries, as if the leader had sent them. */
   grow(count: number): void {
     const { raft } = this;
     const previous = { index: raft.last, term: 1 };
@@ -73,7 +73,7 @@ class Fixture {
     this.compaction.wrote(write);
   }
 
-  /** Asks for compaction, with a state that is durable up to `durable`. */
+  /** Runs a compaction whose checkpoint reaches index `durable`. Returns whether the log shrank. */
   compact(trailingBytes: number, durable: Index): boolean {
     let compacted: boolean | null = null;
     this.compaction.compact(trailingBytes, (outcome) => {
@@ -99,7 +99,7 @@ const TRAILING = [
   { bytes: 3 * ENTRY_BYTES + 1, first: 17 },
 ];
 
-test('compact() keeps just enough entries to cover the trailing bytes', () => {
+test('compact() keeps the fewest entries that add up to at least trailingBytes', () => {
   for (const { bytes, first } of TRAILING) {
     const fixture = new Fixture();
     assert.equal(fixture.compact(bytes, 20), true);
@@ -167,7 +167,7 @@ test('wrote() does not checkpoint continuously while the log is pinned', () => {
   assert.equal(machine.asked.length, 0, 'the compaction threshold must be reset');
 });
 
-test('tick() makes a state that changed durable within a minute', () => {
+test('tick() starts a checkpoint within a minute of a change', () => {
   const fixture = new Fixture();
   const { clock, machine } = fixture;
   const advance = (seconds: number): number => {
@@ -175,7 +175,7 @@ test('tick() makes a state that changed durable within a minute', () => {
     fixture.tick();
     return machine.asked.length;
   };
-  assert.equal(advance(61), 0, 'nothing changed');
+  assert.equal(advance(61), 0, 'an unchanged state needs no checkpoint');
   fixture.grow(1);
   assert.equal(advance(58), 0);
   assert.equal(advance(2), 1);

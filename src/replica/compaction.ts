@@ -8,9 +8,9 @@ import type { Measures } from './measures.ts';
 
 /** Settings for periodic checkpoints, which run even if the log is short. */
 export interface PersistOptions {
-  /** Interval between checks. */
+  /** How often to check whether a checkpoint is needed. */
   readonly intervalMs: number;
-  /** Minimum number of entries applied since the last checkpoint. */
+  /** A checkpoint is written only if at least this many entries were applied since the last one. */
   readonly entries: number;
 }
 
@@ -33,11 +33,13 @@ export interface CompactionOptions {
   readonly schedule: () => void;
 }
 
-/** Periodically makes the state durable and removes the log entries that it covers. */
+/**
+ * Periodically checkpoints the state machine, then removes the checkpointed entries from the log.
+ */
 export class Compaction {
   readonly #options: CompactionOptions;
   readonly #pins = new Map<string, Index>();
-  /** Size of the log at which it is compacted next. */
+  /** The log size that triggers the next compaction. */
   #nextBytes: number;
   #persisting = false;
   #persisted: Index;
@@ -52,15 +54,13 @@ export class Compaction {
     this.#persistAt = options.clock.now() + options.persist.intervalMs;
   }
 
-  /** Bytes the log holds in memory. */
+  /** The total size of the log entries in memory. */
   get logBytes(): number {
     const { core } = this.#options;
     return core.logBytes(core.first - 1);
   }
 
-  /**
-   * Protects entries after `index` from compaction. `key` identifies the transfer that needs them.
-   */
+  /** Keeps the entries after `index` in the log until `unpin` is called with the same `key`. */
   pin(key: string, index: Index): void {
     this.#pins.set(key, index);
   }
@@ -115,7 +115,8 @@ export class Compaction {
         core.compact(point);
         schedule();
       }
-      // Raise the threshold, so that pinned entries do not trigger continuous checkpoints.
+      // Pinned entries can keep the log above its size limit. Wait until it has grown further, or
+      // every write would trigger another checkpoint.
       this.#nextBytes = Math.max(compactBytes, this.logBytes + compactBytes / 2);
       done(compacted);
     });

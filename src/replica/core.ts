@@ -6,10 +6,10 @@ import type { Raft } from '../raft/raft.ts';
 /** The consensus implementation that orders a group's log entries: Raft or chain replication. */
 export type Core = Raft | Chain;
 
-/** A message between the cores of a group. */
+/** A Raft or chain replication message between the members of a group. */
 export type CoreMessage = Message | ChainMessage;
 
-/** Delivers a message to a core. Drops it if it belongs to the other protocol. */
+/** Passes `message` to `core`. Drops a Raft message sent to a chain, and vice versa. */
 export function deliver(core: Core, message: CoreMessage, now: number): void {
   if ('epoch' in message) {
     if (core.protocol === 'chain') core.step(message, now);

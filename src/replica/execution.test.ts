@@ -12,7 +12,7 @@ const ABC = ['a', 'b', 'c'];
 /** Matches acknowledgements to `a`. Dropping them keeps its entries uncommitted. */
 const unconfirmed = ({ kind, to }: Message): boolean => kind === 'append-reply' && to === 'a';
 
-/** A group that `a` leads. */
+/** Creates a group of three nodes and elects node `a` as its leader. */
 function led(options: Partial<TestGroupOptions> = {}): { group: TestGroup; leader: TestNode } {
   const group = new TestGroup(ABC, options);
   return { group, leader: group.lead('a') };
@@ -96,7 +96,7 @@ for (const [reason, prepare] of Object.entries(REFUSALS)) {
   });
 }
 
-test('a refusal names the leader, even one that became known in the same turn', () => {
+test('a refusal names the new leader, even if it became known after the command was queued', () => {
   const { group, leader } = led();
   const { replica } = leader;
   const { currentTerm, last, commit } = replica.raft;
@@ -111,7 +111,7 @@ test('a refusal names the leader, even one that became known in the same turn', 
   assert.deepEqual([leaders, replica.raft.last], [['b'], last]);
 });
 
-test('a command whose entry cannot be made is refused', () => {
+test('a command is refused if the replica closes while its log entry is being created', () => {
   const { group, leader } = led();
   const { machine, replica } = leader;
   machine.seal = () => {
@@ -123,7 +123,7 @@ test('a command whose entry cannot be made is refused', () => {
   assert.deepEqual(outcomes, ['refused stopping']);
 });
 
-test('a long command holds up the others, and takes effect with its last entry', () => {
+test('a long command delays later commands, and takes effect with its last log entry', () => {
   const { group, leader } = led({ uncommittedBytesMax: 100 });
   const { machine, replica } = leader;
   const { last } = replica.raft;
@@ -137,8 +137,8 @@ test('a long command holds up the others, and takes effect with its last entry',
   group.loses = unconfirmed;
   machine.finishLong();
   group.clock.advance(100);
-  assert.equal(entriesAfter(leader, last), 2, 'only one entry of the long command fits');
-  // Each reply makes room for another entry.
+  assert.equal(entriesAfter(leader, last), 2, 'the log should be full after two entries');
+  // Each acknowledgement commits an entry, which makes room in the log for the next one.
   const seen = new Set<string>();
   group.loses = ({ kind }) => {
     if (kind === 'append-reply') seen.add(JSON.stringify(machine.counts));
@@ -179,7 +179,7 @@ test('a long command that used up its timeout still returns its result', () => {
 });
 
 for (const isFinished of [false, true]) {
-  const when = isFinished ? 'with part of it in the log' : 'while it is executed';
+  const when = isFinished ? 'after its first entry is logged' : 'while it is executed';
   test(`a long command has an unknown outcome if leadership is lost ${when}`, () => {
     const { group, leader } = led({ uncommittedBytesMax: 100 });
     const { machine } = leader;
@@ -215,7 +215,7 @@ test('turn() yields to other events after its time slice', () => {
   const outcomes = ['first', 'second', 'third'].map((name) => leader.propose(slow(name)));
   leader.replica.drain();
   group.clock.defer(() => order.push('event'));
-  // With a fast disk, the host drains a replica several times in a row.
+  // Call drain() again without yielding to the event loop, as the host does if the disk is fast.
   leader.replica.drain();
   group.clock.settle();
   assert.deepEqual(order, ['first', 'second', 'event', 'third']);
@@ -269,7 +269,7 @@ const FAILURES: Record<string, (leader: TestNode) => void> = {
 };
 
 for (const [reason, fail] of Object.entries(FAILURES)) {
-  test(`no command of a batch is logged if the machine fails in it (${reason})`, () => {
+  test(`a state machine failure keeps the whole batch out of the log (${reason})`, () => {
     const { group, leader } = led();
     const { raft } = leader.replica;
     const { last } = raft;
@@ -296,13 +296,13 @@ test('while a transaction is open, nothing but its own commands is executed', ()
   const { group, leader } = led();
   const { machine } = leader;
   const transaction: Transaction = { state: 'none' };
-  const begun = leader.converse(transaction, []);
+  const begun = leader.proposeIn(transaction, []);
   group.clock.settle();
   const other = leader.count('x');
   machine.finishLong();
   group.clock.advance(100);
   assert.deepEqual([begun, transaction.state, other], [['applied all'], 'open', []]);
-  const committed = leader.converse(transaction, ['x']);
+  const committed = leader.proposeIn(transaction, ['x']);
   machine.finishLong();
   group.clock.advance(100);
   assert.deepEqual([committed, other], [['applied all'], ['applied 2']]);
@@ -313,7 +313,7 @@ test("a transaction's read returns only once the data it saw is committed", () =
   const { group, leader } = led();
   group.loses = unconfirmed;
   const before = leader.count('x');
-  const begun = leader.converse({ state: 'none' }, []);
+  const begun = leader.proposeIn({ state: 'none' }, []);
   group.clock.settle();
   leader.machine.finishLong();
   group.clock.advance(100);
@@ -328,11 +328,11 @@ for (const isBusy of [false, true]) {
     const { group, leader } = led();
     const { machine } = leader;
     const transaction: Transaction = { state: 'none' };
-    leader.converse(transaction, []);
+    leader.proposeIn(transaction, []);
     group.clock.settle();
     machine.finishLong();
     group.clock.settle();
-    const goOn = (): string[] => leader.converse(transaction, ['x']);
+    const goOn = (): string[] => leader.proposeIn(transaction, ['x']);
     const during = isBusy ? goOn() : null;
     group.replace('a');
     group.heal();

@@ -10,7 +10,10 @@ import type { Executed, Pending, Proposals, Transaction } from './proposals.ts';
 /** Maximum time spent executing commands before yielding to the event loop. */
 const TURN_MS = 5;
 
-/** Minimum time that a long command waits for its commit, even past its deadline. */
+/**
+ * A command that ran on a worker thread gets at least this long for its changes to commit, even if
+ * its deadline has passed.
+ */
 const COMMIT_MS = 1000;
 
 /** The entries of a long transaction that are being appended to the log. */
@@ -22,10 +25,10 @@ interface Appending {
 }
 
 /**
- * The leader's part of a replica: executes commands on the newest state and appends the changes of
- * each batch as one entry. To keep log order equal to execution order, a command runs only if the
- * first entry of the term is applied, the log accepts entries, no command is running on a worker
- * thread, and no other transaction is open.
+ * Executes commands on the leader, and appends the changes of each batch to the log as one entry.
+ * Commands see all earlier changes, including uncommitted ones. To keep log order equal to
+ * execution order, a command runs only if the first entry of the term is applied, the log accepts
+ * entries, no command is running on a worker thread, and no other transaction is open.
  */
 export class Execution {
   readonly #machine: Machine;
@@ -35,18 +38,21 @@ export class Execution {
   readonly #schedule: () => void;
   readonly #writes: Histogram;
   #ready = false;
-  /** The command that runs on a thread. */
+  /** The long command, which runs on a worker thread, or null if there is none. */
   #long: Pending | null = null;
   #longSince = 0;
-  /** The transaction that waits for its next command. */
+  /** The open transaction that is waiting for its client's next command, if any. */
   #open: Transaction | null = null;
   /** The worker thread's output, kept until all its entries are in the log. */
   #finished: Appending | null = null;
-  /** Whether a long command filled the log. Queued commands then wait instead of failing. */
+  /**
+   * Whether the entries of a long command may have filled the log. A full log normally makes queued
+   * commands fail, but in this case they wait.
+   */
   #isFilled = false;
   /** Whether execution is yielding to the event loop after using up its time slice. */
-  #resting = false;
-  /** Writes are refused: the disk is full. */
+  #isYielding = false;
+  /** Whether new writes are refused because the disk is full. */
   refuses = false;
 
   constructor(options: {
@@ -72,8 +78,9 @@ export class Execution {
   }
 
   /**
-   * Whether the disk is full while no long command or transaction is active. Those may fill the
-   * disk only temporarily, and giving up leadership would abort them.
+   * Whether this node should give up leadership because its disk is full. False during a long
+   * command or a transaction: it may need the space only temporarily, and a leader change would
+   * abort it.
    */
   get lacksSpace(): boolean {
     return this.refuses && !this.#isBusy;
@@ -130,7 +137,7 @@ export class Execution {
 
   /** Executes queued commands until the time slice is used up. */
   turn(): void {
-    if (this.#resting) return;
+    if (this.#isYielding) return;
     if (this.#finished !== null) this.#append(this.#finished);
     if (this.#proposals.waiting === 0) return;
     const reason = this.#core.refusal ?? (this.refuses ? 'disk-full' : null);
@@ -156,7 +163,7 @@ export class Execution {
     this.#finished = null;
     if (long === null) return;
     if (isKnown) this.#refuse([long], 'ended');
-    // Earlier statements of the command may already be in the log.
+    // The outcome is unknown, because some of the command's changes may already be in the log.
     else long.done({ kind: 'unknown', reason });
   }
 
@@ -193,7 +200,7 @@ export class Execution {
     }
     if (at < pending.length) {
       this.#proposals.putBack(pending.slice(at));
-      if (this.#long === null) this.#rest();
+      if (this.#long === null) this.#yieldToEventLoop();
     }
     // Append the changes made so far, before a long command continues on a worker thread.
     if (executed.length > 0 || this.#machine.hasChanges || this.#mayBeReplaced(now)) {
@@ -209,9 +216,9 @@ export class Execution {
   }
 
   /**
-   * Whether this node is a chain head without a lease, which may have been replaced unknowingly. A
-   * long command that changed nothing must then commit an empty entry to prove it read current
-   * data.
+   * Whether this node is the head of a chain but holds no lease. Another node may then have become
+   * the head without this node knowing. A long command must commit an entry in that case, even an
+   * empty one, to prove that it did not read stale data.
    */
   #mayBeReplaced(now: number): boolean {
     return this.#core.protocol === 'chain' && !this.#core.isReadable(now);
@@ -229,10 +236,10 @@ export class Execution {
     });
   }
 
-  #rest(): void {
-    this.#resting = true;
+  #yieldToEventLoop(): void {
+    this.#isYielding = true;
     this.#clock.defer(() => {
-      this.#resting = false;
+      this.#isYielding = false;
       this.#schedule();
     });
   }
@@ -251,7 +258,7 @@ export class Execution {
     }
     if (finished.next !== null) {
       // If the log is full, the next commit schedules another attempt.
-      if (this.#core.refusal === null) this.#rest();
+      if (this.#core.refusal === null) this.#yieldToEventLoop();
       return;
     }
     this.#finished = null;
@@ -270,7 +277,8 @@ export class Execution {
     const { transaction, done } = long;
     if (transaction !== undefined) transaction.state = state;
     if (state === 'open') this.#open = transaction ?? null;
-    // The result depends on all entries in the log, so report it only once they are committed.
+    // The command may have read uncommitted changes, so hold its result back until every entry now
+    // in the log is committed.
     const { currentTerm, last: index } = this.#core;
     if (index <= this.#machine.applied) {
       done({ kind: 'applied', index, result });
@@ -284,7 +292,8 @@ export class Execution {
     const accepted = this.#core.propose([data]);
     assert(accepted.ok, () => 'The log rejected an entry after reporting that it would accept one');
     if (executed.length > 0) this.#proposals.accepted(executed, accepted.first, accepted.term);
-    // Call this last: a failure closes the replica, which must then notify the waiting commands.
+    // This call must come last. If it fails, the replica closes and notifies only the commands that
+    // are already registered in `#proposals`.
     this.#machine.added(accepted.first, data);
   }
 }

@@ -22,7 +22,7 @@ import { Replica } from './replica.ts';
 const ELECTION_MS = 1000;
 const TICK_MS = 20;
 
-/** How the replicas of a `TestGroup` are made. */
+/** Settings for the replicas of a `TestGroup`. */
 export interface TestGroupOptions {
   readonly persist: PersistOptions;
   readonly compactBytes: number;
@@ -30,7 +30,7 @@ export interface TestGroupOptions {
   readonly uncommittedBytesMax: number;
 }
 
-/** Replicas of one group over a network and journals in memory, driven by one clock. */
+/** A Raft group for tests. Its replicas use an in-memory network and share a manual clock. */
 export class TestGroup {
   readonly clock: ManualClock = new ManualClock();
   /** The disk that holds snapshots. */
@@ -105,7 +105,7 @@ export class TestNode {
   readonly machine: CountingMachine;
   readonly replica: Replica;
   readonly snapshotsNeeded: SnapshotRequest[] = [];
-  /** How often its state was found damaged. */
+  /** How many times the replica has reported that its state is damaged. */
   damages = 0;
   readonly #clock: ManualClock;
   #isScheduled = false;
@@ -155,7 +155,7 @@ export class TestNode {
     this.#tick();
   }
 
-  /** Proposes a command. The returned list should receive exactly one outcome. */
+  /** Proposes a command. Returns an array to which the command's outcome is added later. */
   propose(run: Pending['run'], timeoutMs = 10_000): string[] {
     const outcomes: string[] = [];
     const deadline = this.#clock.now() + timeoutMs;
@@ -164,7 +164,7 @@ export class TestNode {
   }
 
   /** Proposes a command that opens or continues `transaction`. */
-  converse(transaction: Transaction, names: readonly string[]): string[] {
+  proposeIn(transaction: Transaction, names: readonly string[]): string[] {
     const outcomes: string[] = [];
     const pending: Pending = {
       transaction,
@@ -182,7 +182,7 @@ export class TestNode {
     return this.propose(this.machine.count(name), timeoutMs);
   }
 
-  /** Starts a linearizable read. The returned list receives its result. */
+  /** Starts a linearizable read. Returns an array to which the result is added later. */
   read(timeoutMs = 10_000): (ReadOutcome['kind'] | CountingMachine['counts'])[] {
     const seen: (ReadOutcome['kind'] | CountingMachine['counts'])[] = [];
     this.replica.read(this.#clock.now() + timeoutMs, ({ kind }) => {

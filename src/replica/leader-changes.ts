@@ -2,9 +2,9 @@ import type { Clock } from '../base/clock.ts';
 import type { Leadership } from '../raft/effects.ts';
 import type { Term } from '../raft/entry.ts';
 
-/** Counts the changes of a group's leader, and wakes the requests that wait for one. */
+/** Counts a group's leader changes, and wakes the requests that are waiting for a new leader. */
 export class LeaderChanges {
-  /** How often this node has stood for election. */
+  /** The number of elections in which this node was a candidate. */
   elections = 0;
   /** The number of leader changes seen. */
   count = 0;
@@ -40,7 +40,8 @@ export class LeaderChanges {
   wake(): void {
     for (const done of this.#waits) {
       this.#clock.defer(() => {
-        // Skip cancelled waits: retrying a write twice would execute it twice.
+        // Skip a wait that was cancelled in the meantime. Its owner may already have retried its
+        // write, and a second retry would execute the write twice.
         if (this.#waits.delete(done)) done();
       });
     }

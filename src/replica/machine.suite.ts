@@ -37,10 +37,11 @@ export class IdleMachine implements Machine {
 
 /** The content of a `CountingMachine` log entry. */
 interface Change {
-  /** Digest of the state that its commands were executed on. */
+  /** Digest of the state on which this entry's commands were executed. */
   readonly base: string;
-  /** The entry's position in its transaction, which takes effect with its last entry. */
+  /** The entry's position in its transaction, starting at 1. */
   readonly part: number;
+  /** The number of entries in the transaction. Its changes take effect with the last one. */
   readonly parts: number;
   readonly counts: Readonly<Record<string, number>>;
 }
@@ -61,7 +62,7 @@ export class CountingMachine implements Machine {
   digest = '';
   /** The committed counters, as readers see them. */
   counts: Readonly<Record<string, number>> = {};
-  /** How often the state was made durable. */
+  /** The number of `persist` calls. */
   persists = 0;
   /** The number of `follow` calls. */
   follows = 0;
@@ -88,14 +89,14 @@ export class CountingMachine implements Machine {
     this.#disk = disk;
   }
 
-  /** Returns a `Pending.run` that increments a counter and returns the new count. */
+  /** Returns a command that increments the counter `name`. Its result is the new count. */
   count(name: string): () => Uint8Array {
     return () => encodeText(String(this.#count(name)));
   }
 
   /**
-   * Returns a `Pending.run` for a long command that increments each of `names` in a separate entry.
-   * With no names, the command leaves a transaction open.
+   * Returns a long command that increments each counter in `names`, with one log entry per counter.
+   * If `names` is empty, the command leaves a transaction open.
    */
   countSlowly(...names: readonly string[]): () => null {
     return () => {
@@ -225,7 +226,7 @@ export class CountingMachine implements Machine {
     this.digest = hash('sha256', text);
     this.#open = part === 1 ? counts : { ...this.#open, ...counts };
     if (part === parts) this.counts = { ...this.counts, ...this.#open };
-    // A follower's newest state is the one it has applied.
+    // The entry came from another node, so reset the uncommitted state to the state just applied.
     if (own === undefined) this.#drop();
   }
 }

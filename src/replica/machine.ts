@@ -2,8 +2,9 @@ import type { Entry, Index } from '../raft/entry.ts';
 
 /**
  * The state machine interface through which a replica uses a database. The leader executes commands
- * on the newest state and logs their changes. An entry becomes visible to readers on each node once
- * it is committed. Commands run only once, so they need not be deterministic.
+ * on the newest state, which includes uncommitted changes, and logs what they changed. An entry
+ * becomes visible to readers on each node once it is committed. Commands run only once, so they
+ * need not be deterministic.
  *
  * For each batch, the leader runs the commands (`Pending.run`), calls `seal` to get one entry with
  * their changes, and calls `added` with the entry's log index.
@@ -14,7 +15,7 @@ export interface Machine {
   /** Index of the last applied entry. */
   readonly applied: Index;
 
-  /** Digest of all entries up to `applied`: equal on all nodes at equal indexes. */
+  /** A hash of all applied entries. Nodes that have applied the same index have the same digest. */
   readonly digest: string;
 
   /** Whether any command has changed the state since the last call of `seal`. */
@@ -23,13 +24,16 @@ export interface Machine {
   /** Returns a log entry with all changes since the last call, even if there are none. */
   seal(): Uint8Array;
 
-  /** Reports that the locally created entry `data` was appended at `index`, uncommitted. */
+  /**
+   * Reports that the entry `data`, which this node created, is now in the log at `index`. It is not
+   * committed yet.
+   */
   added(index: Index, data: Uint8Array): void;
 
   /**
-   * Runs the command whose `run` returned null on a worker thread. No other command runs until
-   * `done` receives the transaction's entries, which take effect together with the last one. `done`
-   * is not called after `follow`.
+   * Uses a worker thread to complete the last command, whose `run` returned null. No other command
+   * runs until `done` receives the resulting log entries. Their changes take effect atomically with
+   * the last entry. If `follow` is called first, `done` is never called.
    */
   finish(done: (outcome: Finished) => void): void;
 
@@ -37,12 +41,13 @@ export interface Machine {
   follow(): void;
 
   /**
-   * Applies the committed `normal` entries of a range that ends at `through`. Returns false if the
-   * state is damaged; it is then unusable until `restore`.
+   * Applies committed entries and advances `applied` to `through`. `entries` omits no-op and
+   * configuration entries. Returns false if the state is damaged; it is then unusable until
+   * `restore` is called.
    */
   apply(entries: readonly Entry[], through: Index): boolean;
 
-  /** Makes the state durable and calls `done` with the durable index. */
+  /** Writes a checkpoint, then calls `done` with the last log index whose changes are durable. */
   persist(done: (durable: Index) => void): void;
 
   /** Durably writes a snapshot to the new file `path` and calls `done` with its index. */
@@ -65,7 +70,10 @@ export interface Machine {
 export interface Finished {
   /** The transaction's log entries, in order and generated lazily; empty if nothing changed. */
   readonly entries: Iterable<Uint8Array>;
-  /** Null if the command is incomplete: call `finish` again after appending the entries. */
+  /**
+   * The command's result, or null if the command has more to execute. In that case, append the
+   * entries and call `finish` again.
+   */
   readonly result: Uint8Array | null;
   readonly transaction: TransactionState;
 }
@@ -76,7 +84,7 @@ export interface Finished {
  */
 export type TransactionState = 'none' | 'open' | 'lost';
 
-/** A copy of the state on disk, or why there is none. */
+/** The log index and size of a snapshot that was written, or the reason why writing it failed. */
 export type SnapshotOutcome =
   | { readonly ok: true; readonly index: Index; readonly bytes: number }
   | { readonly ok: false; readonly reason: string };

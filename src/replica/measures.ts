@@ -1,30 +1,35 @@
 import { Histogram } from '../base/histogram.ts';
 
 /**
- * Counters since node start, summed over all groups so that they survive unloading a group. They
- * are exported as the `quorlite_…` metrics in docs/monitoring.md.
+ * Counters since node start. All groups share them, so no counts are lost when an idle group is
+ * unloaded. They are exported as the `quorlite_…` metrics in docs/monitoring.md.
  */
 export class Measures {
-  /** Execution times of SQLite requests, including the wait for a thread. */
+  /** Execution times of read requests, including any wait for a worker thread. */
   readonly reads: Histogram = new Histogram();
+  /** Execution times of write requests, including any wait for a worker thread. */
   readonly writes: Histogram = new Histogram();
   /** Time from appending an entry on the leader until it is committed and applied there. */
   readonly commits: Histogram = new Histogram();
-  /** Counts of chain reads: `clean` ones were served locally, `dirty` ones waited for the tail. */
-  readonly chainReads: Record<'clean' | 'dirty', number> = { clean: 0, dirty: 0 };
-  /** The number of requests sent to a chain's tail for its commit index. */
-  versionQueries = 0;
-  /** The number of checkpoints, and how many of them shortened the log. */
-  checkpoints = 0;
-  compactions = 0;
-  /** The number of snapshots sent to other nodes and installed from other nodes. */
-  copiesSent = 0;
-  copiesInstalled = 0;
   /**
-   * `joins` counts join requests and member reconnections. The next two counters split the
-   * reconnections by whether the member's addresses stayed the same.
+   * Counts of reads under chain replication. A `clean` read was served locally at once. A `dirty`
+   * read first waited for the chain's tail to confirm what is committed.
    */
+  readonly chainReads: Record<'clean' | 'dirty', number> = { clean: 0, dirty: 0 };
+  /** How many times this node asked a chain's tail for the commit index. */
+  versionQueries = 0;
+  /** The number of checkpoints written. */
+  checkpoints = 0;
+  /** How many times old entries were removed from a log. */
+  compactions = 0;
+  /** The number of snapshots sent to other nodes. */
+  copiesSent = 0;
+  /** The number of snapshots received from other nodes and installed. */
+  copiesInstalled = 0;
+  /** The number of join requests plus the number of reconnections by existing members. */
   joins = 0;
+  /** How many times a member reconnected with unchanged addresses. */
   joinsOfMembers = 0;
+  /** How many times a member reconnected with a new address. */
   joinsWithNewAddress = 0;
 }

@@ -9,22 +9,31 @@ import type { Measures } from './measures.ts';
 
 /** The host operations and callbacks that a replica uses. */
 export interface ReplicaPort {
-  /** Queues a message for another member's core. */
+  /** Queues a consensus message for another member of the group. */
   send(message: CoreMessage): void;
   append(group: GroupId, write: Write, done: () => void): void;
   /** Asks the host to call this replica's `drain` soon. */
   schedule(): void;
-  /** The node must stop: its disk or its state cannot be trusted. */
+  /** Stops the node after an error that leaves its disk or its state unreliable. */
   fatal(error: Error): void;
-  /** Renews the chain's lease if necessary, because a client is reading. */
+  /**
+   * Called when a client reads. Renews, if necessary, the lease that a chain member needs to serve
+   * reads.
+   */
   needLease?(): void;
   onLeadership(leadership: Leadership): void;
   onConfig(config: Config): void;
-  /** Called when the local log may have lost acknowledged entries, and when it is repaired. */
+  /**
+   * Called with true when the local log may have lost acknowledged entries, and with false once it
+   * is repaired.
+   */
   onRecovering(recovering: boolean): void;
   /** Called when a follower needs entries that were removed from the log. */
   onSnapshotNeeded(request: SnapshotRequest): void;
-  /** The state is damaged: nothing is applied or read until `replaceState`. */
+  /**
+   * Called when the database is found to be damaged. The replica applies no entries and serves no
+   * reads until `Replica.replaceState` is called.
+   */
   onDamaged(): void;
   onProtocolError(from: NodeId, reason: string): void;
 }

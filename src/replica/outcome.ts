@@ -4,8 +4,8 @@ import type { Index } from '../raft/entry.ts';
 /** The outcome of a proposed command. */
 export type ProposalOutcome =
   /**
-   * The command is committed and applied on this node. With `Pending.isEarly`, it may only be
-   * stored.
+   * The command is committed and applied on this node. Exception: if `Pending.isEarly` was set, its
+   * entry is on this node's disk but may not be committed yet.
    */
   | { readonly kind: 'applied'; readonly index: Index; readonly result: Uint8Array }
   /** The command had no effect. `leader` is the node to retry on, if known. */
@@ -25,7 +25,7 @@ export type RefusalReason =
   /** The command timed out in the queue behind another write. */
   | 'busy'
   | 'removed'
-  /** The chain has fewer members than its minimum. */
+  /** The replication chain has fewer members than it needs to accept writes. */
   | 'short-chain'
   | 'stopping'
   | 'disk-full'
@@ -33,9 +33,9 @@ export type RefusalReason =
   | 'not-ready'
   | 'invalid';
 
-/** The outcome of waiting for a read index. */
+/** The outcome of waiting until this node can serve a linearizable read. */
 export type ReadOutcome =
-  /** Everything committed before the read began is applied here. */
+  /** This node has applied every entry that was committed before the read began. */
   | { readonly kind: 'ready'; readonly index: Index }
   /** No leader confirmed the read in time. */
   | { readonly kind: 'timeout' }

@@ -35,7 +35,7 @@ function executed(
   return outcomes;
 }
 
-/** A command that waits to be executed. */
+/** Queues a command without executing it. Returns an array that collects its outcomes. */
 function waiting(proposals: Proposals, deadline = 1000): string[] {
   const outcomes: string[] = [];
   const done = (outcome: Parameters<typeof describe>[0]): void => {
@@ -56,7 +56,7 @@ test('applied() answers each command of the entry with its own result', () => {
   assert.equal(proposals.outstanding, 0);
 });
 
-test('applied() reports a command as superseded if another term took its index', () => {
+test('applied() reports a command as superseded if a later leader overwrote its entry', () => {
   const proposals = makeProposals();
   const outcomes = executed(proposals, { index: 5, term: 2 }, 'one');
   proposals.applied(entryAt(5, 3));
@@ -77,7 +77,7 @@ test('take() returns queued commands in order, starting with those put back', ()
   assert.equal(proposals.waiting, 0);
 });
 
-test('expire() reports unknown, once, and a late entry is not answered again', () => {
+test('expire() reports an unknown outcome, and a late commit sends no second answer', () => {
   const proposals = makeProposals();
   const outcomes = executed(proposals, { index: 5, term: 2, deadline: 100 }, 'one');
   proposals.expire(99);

@@ -6,25 +6,29 @@ import type { ProposalOutcome } from './outcome.ts';
 
 /** A client transaction that spans several commands. */
 export interface Transaction {
-  /** Kept up to date by the replica. */
+  /** Whether the transaction is open. The replica updates this after each command. */
   state: TransactionState;
 }
 
 /** A command for the leader to execute, with its completion callback. */
 export interface Pending {
   /**
-   * Executes the command on the newest state and returns its result. Returns null if it is too slow
-   * for the event loop and `Machine.finish` must complete it. If `run` itself is null, the command
-   * only adds a log entry.
+   * Executes the command and returns its result. Returns null if the command would block the event
+   * loop, in which case `Machine.finish` completes it on a worker thread. If this field is null,
+   * nothing is executed, but a log entry is still appended.
    */
   readonly run: (() => Uint8Array | null) | null;
   /** The transaction that this command may open or continue; absent for a standalone command. */
   readonly transaction?: Transaction;
   /**
-   * Chains only: respond as soon as the head has stored the entry, although it may still be lost.
+   * Chain replication only. If true, the client gets its response as soon as the head has stored
+   * the entry. The entry is not committed at that point, so it can still be lost.
    */
   readonly isEarly?: boolean | undefined;
-  /** Monotonic milliseconds after which the outcome is reported as unknown. */
+  /**
+   * When the command times out, in milliseconds on the monotonic clock. It is then refused if it is
+   * still queued, and has an unknown outcome if it was executed.
+   */
   readonly deadline: number;
   readonly done: (outcome: ProposalOutcome) => void;
 }
@@ -50,11 +54,11 @@ export class Proposals {
   readonly #commits: Histogram;
   readonly #waiters = new Map<Index, Waiters>();
   #inbox: Pending[] = [];
-  #owed = 0;
+  #executedCount = 0;
   /** The size of the last non-empty batch. */
   #lastTaken = 0;
-  /** An upper limit on all commit deadlines, set when this node loses leadership. */
-  #patience = Infinity;
+  /** The time at which all waits for a commit end. Finite only after leadership is lost. */
+  #deadlineMax = Infinity;
 
   /** `commits` records the time from appending each entry to applying it. */
   constructor(options: { readonly clock: Pick<Clock, 'now'>; readonly commits: Histogram }) {
@@ -64,7 +68,7 @@ export class Proposals {
 
   /** The number of commands that have not been answered yet. */
   get outstanding(): number {
-    return this.#owed + this.#inbox.length;
+    return this.#executedCount + this.#inbox.length;
   }
 
   /** How many commands wait to be executed. */
@@ -98,14 +102,15 @@ export class Proposals {
 
   /** Registers executed commands whose changes were appended as entry `index` of `term`. */
   accepted(executed: readonly Executed[], index: Index, term: Term): void {
-    // Older waiters at this index are from an earlier term; their entry may survive elsewhere.
+    // Any commands already waiting for this index are from an earlier term. Their entry was
+    // overwritten here, but another node may still have it, so their outcome is unknown.
     this.#unknown(index, () => true, 'leadership changed twice before the write was confirmed');
     this.#waiters.set(index, { term, since: this.#clock.now(), executed });
-    this.#owed += executed.length;
-    this.#patience = Infinity;
+    this.#executedCount += executed.length;
+    this.#deadlineMax = Infinity;
   }
 
-  /** Makes a result wait for the existing entry `index` of `term`, on which it depends. */
+  /** Holds a command's result back until the existing entry `index` of `term` is applied. */
   join(executed: Executed, index: Index, term: Term): void {
     const waiters = this.#waiters.get(index);
     if (waiters?.term !== term) {
@@ -113,7 +118,7 @@ export class Proposals {
       return;
     }
     waiters.executed = [...waiters.executed, executed];
-    this.#owed++;
+    this.#executedCount++;
   }
 
   /** Answers the commands that wait for the index of this applied entry. */
@@ -121,7 +126,7 @@ export class Proposals {
     const waiters = this.#waiters.get(entry.index);
     if (waiters === undefined) return;
     this.#waiters.delete(entry.index);
-    this.#owed -= waiters.executed.length;
+    this.#executedCount -= waiters.executed.length;
     const { index } = entry;
     if (waiters.term === entry.term) this.#commits.observe(this.#clock.now() - waiters.since);
     for (const { result, done } of waiters.executed) {
@@ -130,7 +135,10 @@ export class Proposals {
     }
   }
 
-  /** Answers the `isEarly` commands of epoch `term` that the head has stored, up to `durable`. */
+  /**
+   * Chain replication only. Answers the commands that need not wait for their commit (`isEarly`),
+   * if their entry belongs to epoch `term` and its index is at most `durable`.
+   */
   stored(durable: Index, term: Term): void {
     for (const [index, waiters] of this.#waiters) {
       if (index > durable || waiters.term !== term) continue;
@@ -139,7 +147,10 @@ export class Proposals {
     }
   }
 
-  /** Reports an unknown outcome for commands up to `index`, which a snapshot skipped. */
+  /**
+   * Called after a snapshot at `index` is installed. Commands that wait for entries up to `index`
+   * get an unknown outcome, because the snapshot does not show whose entries were committed.
+   */
   skipped(index: Index): void {
     for (const waiting of this.#waiters.keys()) {
       if (waiting > index) continue;
@@ -151,20 +162,20 @@ export class Proposals {
     }
   }
 
-  /** Limits all commit waits to `deadline`. Called when leadership is lost. */
+  /** Makes every wait for a commit end by `deadline`. Called when leadership is lost. */
   bound(deadline: number): void {
-    this.#patience = deadline;
+    this.#deadlineMax = deadline;
   }
 
   /** Fails the commands whose deadline has passed. */
   expire(now: number): void {
     const late = ({ deadline }: { readonly deadline: number }): boolean =>
-      Math.min(deadline, this.#patience) <= now;
+      Math.min(deadline, this.#deadlineMax) <= now;
     for (const index of this.#waiters.keys()) {
       this.#unknown(
         index,
         late,
-        'no majority confirmed the write in time; the write may still be applied',
+        'too few nodes confirmed the write in time, but it may still be applied',
       );
     }
     const expired = this.#inbox.filter(({ deadline }) => deadline <= now);
@@ -192,7 +203,7 @@ export class Proposals {
     if (picked.length === 0) return [];
     waiters.executed = waiters.executed.filter((executed) => !picked.includes(executed));
     if (waiters.executed.length === 0) this.#waiters.delete(index);
-    this.#owed -= picked.length;
+    this.#executedCount -= picked.length;
     return picked;
   }
 }

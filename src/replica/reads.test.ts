@@ -15,7 +15,7 @@ function ask(reads: Reads, deadline = 1000): ReadOutcome[] {
   return outcomes;
 }
 
-test('take() returns one context for all queued reads, or null if there are none', () => {
+test('take() returns one request id for all queued reads, or null if there are none', () => {
   const reads = new Reads({ retryMs: 500 });
   assert.equal(reads.take(0), null);
   const first = ask(reads);
@@ -49,7 +49,7 @@ test('D12: confirmed() waits until the index is applied here', () => {
   assert.equal(reads.outstanding, 0);
 });
 
-test('D3: failed() retries under a new context, and the old context is ignored', () => {
+test('D3: failed() retries under a new request id, and the old id is ignored', () => {
   const reads = new Reads({ retryMs: 500 });
   const outcomes = ask(reads);
   const first = reads.take(0) ?? 0;
@@ -62,7 +62,7 @@ test('D3: failed() retries under a new context, and the old context is ignored',
   assert.deepEqual(outcomes, [{ kind: 'ready', index: 4 }]);
 });
 
-test('expire() asks again when no answer came, and gives up at the deadline', () => {
+test('expire() retries an unanswered read index request, and times out at the deadline', () => {
   const reads = new Reads({ retryMs: 500 });
   const outcomes = ask(reads, 900);
   const first = reads.take(0);
@@ -73,7 +73,7 @@ test('expire() asks again when no answer came, and gives up at the deadline', ()
   assert.deepEqual(outcomes, [{ kind: 'timeout' }]);
 });
 
-test('close() ends every read', () => {
+test('close() fails all pending reads', () => {
   const reads = new Reads({ retryMs: 500 });
   const fresh = ask(reads);
   reads.take(0);

@@ -18,9 +18,10 @@ interface Confirmed {
 }
 
 /**
- * Tracks linearizable reads. Each batch requests a read index under one request id (the context),
- * and is served once that index is applied. Contexts are never reused (etcd #20418): if a response
- * may be lost, the reads retry under a new context.
+ * Tracks linearizable reads. Each batch of reads asks the leader for its commit index (the read
+ * index), and is served once this node has applied that index. Each request has an id, called its
+ * context. A retry always uses a new context, so that a late response to an earlier request cannot
+ * confirm it (etcd #20418).
  */
 export class Reads {
   /** A read index request is retried after this long without a response. */
@@ -36,7 +37,7 @@ export class Reads {
     this.#retryMs = options.retryMs;
   }
 
-  /** How many reads wait. */
+  /** The number of reads that have not been answered yet. */
   get outstanding(): number {
     let count = this.#fresh.length;
     for (const { waiters } of this.#asked.values()) count += waiters.length;
@@ -63,7 +64,10 @@ export class Reads {
     };
   }
 
-  /** Batches the queued reads and returns the batch's context, or null if none are queued. */
+  /**
+   * Moves the queued reads into a new batch. Returns the id to use for the batch's read index
+   * request, or null if no reads are queued.
+   */
   take(now: number): number | null {
     if (this.#fresh.length === 0) return null;
     const context = ++this.#context;
@@ -102,7 +106,10 @@ export class Reads {
     this.#confirmed = waiting;
   }
 
-  /** Times out overdue reads and requeues unanswered ones. Returns whether any are queued. */
+  /**
+   * Fails the reads whose deadline has passed, and requeues those that the leader has not confirmed
+   * within the retry interval. Returns whether any reads are now queued.
+   */
   expire(now: number): boolean {
     const alive = (waiter: Waiter): boolean => {
       if (waiter.deadline > now) return true;

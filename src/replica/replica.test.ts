@@ -35,7 +35,7 @@ test('propose() executes once, and every replica applies the changes', () => {
   assert.deepEqual(group.node('b').machine.counts, { x: 2, y: 1 });
 });
 
-test('read() sees what was acknowledged before, on every replica', () => {
+test('read() sees all previously acknowledged writes, on every replica', () => {
   const group = new TestGroup(ABC);
   const leader = group.lead('a');
   leader.count('x');
@@ -45,7 +45,7 @@ test('read() sees what was acknowledged before, on every replica', () => {
   assert.deepEqual(seen, [[{ x: 1 }], [{ x: 1 }], [{ x: 1 }]]);
 });
 
-test('waiting counts the requests that wait for a leader, a read index or an entry', () => {
+test('Replica.waiting counts the requests that wait for a leader, a read index or an entry', () => {
   const group = new TestGroup(ABC);
   const { replica } = group.node('a');
   const ends = [
@@ -120,7 +120,7 @@ test('read() is not answered by a leader that was replaced', () => {
   assert.deepEqual([late, patient], [['timeout'], [{ x: 1 }]]);
 });
 
-test('a write whose leader is lost is applied when the next leader has it', () => {
+test('a write survives the loss of its leader if the next leader has its entry', () => {
   const group = new TestGroup(ABC);
   const former = group.lead('a');
   group.loses = ({ to }) => to === 'a';
@@ -152,7 +152,7 @@ test('a write that the next leader does not have is superseded, and its effects 
 });
 
 for (const how of ['reads', 'applies']) {
-  test(`a machine that ${how} damaged bytes resumes after a snapshot`, () => {
+  test(`a replica that finds damage while it ${how} data recovers from a snapshot`, () => {
     const group = new TestGroup(ABC);
     const leader = group.lead('a');
     const damaged = group.node('b');
@@ -204,7 +204,7 @@ test('a replica that needs compacted entries continues from a snapshot', () => {
   assert.deepEqual(group.node('c').machine.counts, { x: 51 });
 });
 
-test('the outcome of a write is unknown when a copy covers its entry', () => {
+test('the outcome of a write is unknown if a snapshot replaces its log entry', () => {
   const group = new TestGroup(ABC);
   const former = group.lead('a');
   group.loses = ({ to }) => to === 'a';
@@ -249,7 +249,7 @@ test('close() answers each pending request once, and later requests are answered
   assert.deepEqual(others.sort(), ['reached', 'reached', 'refused', 'unknown']);
 });
 
-test('close() may be called from the first of several callbacks', () => {
+test('all commands of a batch get their results even if the first callback calls close()', () => {
   const group = new TestGroup(ABC);
   const leader = group.lead('a');
   const { replica, machine } = leader;

@@ -22,10 +22,10 @@ import { Reads } from './reads.ts';
 const SWEEP_MS = 100;
 
 /**
- * One group on one node. Executes commands while it is the leader, drives the consensus core,
- * performs the core's I/O in a safe order, applies committed entries and answers callers. Work is
- * batched in turns: the requests of one event loop iteration become one entry, one write, one sync
- * and one message per follower.
+ * This node's member of one replication group. Executes commands while it is the leader, drives the
+ * consensus core, performs the core's I/O in a safe order, applies committed entries and answers
+ * callers. The requests of one event loop iteration (a turn) are batched into one entry, one disk
+ * write, one sync and one message per follower.
  */
 export class Replica {
   readonly group: GroupId;
@@ -42,7 +42,7 @@ export class Replica {
   readonly #leaderChanges: LeaderChanges;
   #leadership: Leadership;
   #sweepAt = 0;
-  /** The state is damaged: nothing is applied or read here until it is replaced. */
+  /** Whether the database is damaged. If so, applying and reading stop until it is replaced. */
   #damaged = false;
   #installed: { ticket: number | null; readonly done: (accepted: boolean) => void } | null = null;
   #closed = false;
@@ -86,10 +86,10 @@ export class Replica {
       writes: measures.writes,
     });
     this.#compaction = new Compaction({ ...options, applied: () => this.applied, schedule });
-    this.#rate();
+    this.#updateFitness();
   }
 
-  /** The core as a `Raft`. Must not be used for a chain. */
+  /** The group's Raft instance. Throws if the group uses chain replication. */
   get raft(): Raft {
     assert(
       this.core.protocol === 'raft',
@@ -133,7 +133,7 @@ export class Replica {
     return this.#execution.ready;
   }
 
-  /** How often this node has stood for election. */
+  /** The number of elections in which this node was a candidate. */
   get elections(): number {
     return this.#leaderChanges.elections;
   }
@@ -143,7 +143,7 @@ export class Replica {
     return this.#leaderChanges.count;
   }
 
-  /** Bytes of entries the log holds. */
+  /** The total size of the log entries in memory. */
   get logBytes(): number {
     return this.#compaction.logBytes;
   }
@@ -164,8 +164,9 @@ export class Replica {
   }
 
   /**
-   * Whether requests arrive one at a time, so that batching would only add latency. False right
-   * after a larger batch; otherwise the first request of each batch would get its own sync.
+   * Whether requests arrive one at a time, so that waiting to batch them would only add latency. It
+   * stays false after a batch of several requests, because more are likely to follow. Otherwise,
+   * under load, the first request of each batch would get a disk sync of its own.
    */
   get isAlone(): boolean {
     return this.#proposals.isAlone && this.#reads.isAlone;
@@ -205,7 +206,7 @@ export class Replica {
     return () => {};
   }
 
-  /** Calls `done` when a new leader is known or this one is ready. Returns a cancel function. */
+  /** Calls `done` when a leader becomes known or ready for writes. Returns a cancel function. */
   whenLedAnew(done: () => void): () => void {
     return this.#leaderChanges.wait(done);
   }
@@ -242,7 +243,7 @@ export class Replica {
     return outcome;
   }
 
-  /** Sets whether writes are rejected (disk full). A leader then tries to transfer leadership. */
+  /** Sets whether a full disk blocks writes. If so, a leader tries to transfer leadership. */
   refuseWrites(refuse: boolean): void {
     this.#execution.refuses = refuse;
     this.#port.schedule();
@@ -283,10 +284,10 @@ export class Replica {
     return Math.min(this.core.deadline(), sweepAt, this.#compaction.deadline);
   }
 
-  /** Runs one turn: executes queued commands, starts queued reads and performs the core's I/O. */
+  /** Executes queued commands, starts queued reads and performs the consensus core's I/O. */
   drain(): void {
     if (this.#closed) return;
-    this.#rate();
+    this.#updateFitness();
     this.#execution.turn();
     if (this.isOutside) this.#reads.close('outside');
     const now = this.#options.clock.now();
@@ -298,15 +299,13 @@ export class Replica {
     }
     const effects = this.core.takeEffects();
     if (effects === null) return;
-    // The journal must record recovery mode before the log write from the same effects.
+    // A change of recovery mode must reach the journal before the log write that `carry` queues.
     if (effects.recovering !== null) this.#port.onRecovering(effects.recovering);
     this.#carry.carry(effects);
     this.#interpret(effects);
   }
 
-  /**
-   * Protects entries after `index` from compaction. `key` identifies the transfer that needs them.
-   */
+  /** Keeps the entries after `index` in the log until `unpin` is called with the same `key`. */
   pin(key: string, index: Index): void {
     this.#compaction.pin(key, index);
   }
@@ -336,7 +335,7 @@ export class Replica {
     this.#port.schedule();
   }
 
-  /** Applies nothing until `release` or `replaceState`. */
+  /** Stops applying entries until `release` or `replaceState` is called. */
   hold(): void {
     this.#applier.pause();
   }
@@ -346,7 +345,7 @@ export class Replica {
     if (this.#damaged) return;
     const { applied } = this.#options.machine;
     if (applied < this.core.first - 1) {
-      const text = 'its database is damaged, and no other node has a copy: load a backup';
+      const text = 'its database is damaged, and no other node has a copy. Load a backup';
       this.#port.fatal(new QuorliteError('corrupt', `Cannot open group ${this.group}: ${text}`));
       return;
     }
@@ -355,8 +354,8 @@ export class Replica {
   }
 
   /**
-   * Replaces the machine's state by the copy at `path`: an installed snapshot, or the repair of a
-   * damaged state. Entries after the copy's index are applied again.
+   * Replaces the database with the snapshot file at `path`, either to catch up with the leader or
+   * to repair damage. Log entries after the snapshot's index are then applied again.
    */
   replaceState(path: string, done: (applied: Index) => void): void {
     this.#applier.pause();
@@ -365,7 +364,7 @@ export class Replica {
       if (this.#closed) return;
       this.#damaged = false;
       this.#compaction.paused = false;
-      this.#rate();
+      this.#updateFitness();
       this.#proposals.skipped(applied);
       this.core.applied(applied);
       this.#applier.resume(applied);
@@ -407,18 +406,19 @@ export class Replica {
   /** Stops applying, reading and leading, and tells the host to request a snapshot. */
   #onDamaged(): void {
     if (this.#damaged || this.#closed) return;
-    // No other node can repair this one. Keep running: only statements on the damaged page fail.
+    // A single-node group has no other copy to repair from. Keep running, because only the
+    // statements that need the damaged page will fail.
     if (this.core.config.members.length === 1) return;
     this.#damaged = true;
     this.#applier.pause();
     this.#compaction.paused = true;
-    this.#rate();
+    this.#updateFitness();
     this.#port.onDamaged();
     this.#port.schedule();
   }
 
-  /** Tells the core how well this node can lead. */
-  #rate(): void {
+  /** Tells the consensus core whether this node has the data and disk space to be the leader. */
+  #updateFitness(): void {
     if (this.#isUnfit) this.core.setFitness('unfit');
     else this.core.setFitness(this.#execution.lacksSpace ? 'limited' : 'fit');
   }
@@ -467,8 +467,8 @@ export class Replica {
     const isOver = before.role === 'leader' && leadership.role !== 'leader';
     if (isOver || leadership.term !== before.term) this.#execution.end();
     if (isOver) {
-      const patience = 4 * this.#options.electionTimeoutMs;
-      this.#proposals.bound(this.#options.clock.now() + patience);
+      const commitWaitMs = 4 * this.#options.electionTimeoutMs;
+      this.#proposals.bound(this.#options.clock.now() + commitWaitMs);
     }
     if (leadership.leader !== null && leadership.leader !== before.leader) {
       if (this.#reads.askAgain()) this.#port.schedule();

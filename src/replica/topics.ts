@@ -1,6 +1,7 @@
 /**
- * Type numbers of the requests and one-way messages between nodes. A single list prevents
- * collisions; numbers are never reused. `src/peer/calls.ts` uses 6 and 32774.
+ * Numbers that identify the type of a request or one-way message between nodes. They are listed
+ * together to prevent collisions, and are never reused. 6 and 32774 are also taken, by
+ * `src/peer/calls.ts`.
  */
 export const TOPIC = {
   /** Sends a chunk of a snapshot. The response is the offset that the receiver needs next. */
@@ -27,16 +28,18 @@ export const TOPIC = {
   read: 21,
   /** Requests the digest of a node's state at a given log index. */
   digest: 22,
-  /** Asks the leader to log an entry at which all nodes pin their state, so it can be compared. */
+  /**
+   * Asks the leader to append a marker entry. Every node keeps its database state as of that entry,
+   * so that the states can be compared.
+   */
   hold: 23,
   /** Requests the rows that were changed after a given log index. */
   changes: 24,
   /** Asks the leader to close a database that is being replaced, or to reopen it. */
   close: 25,
-  /**
-   * One-way chain replication messages. `forward` messages use `chainEntries` (the bulk channel).
-   */
+  /** A one-way chain replication message that carries no log entries. */
   chain: 30,
+  /** A one-way chain replication message with log entries. It uses the channel for bulk data. */
   chainEntries: 32_798,
   /** A one-way message that reports the status of a node's chains to the coordinator. */
   chainReports: 31,

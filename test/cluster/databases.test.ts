@@ -199,10 +199,10 @@ test('databases: an invalid file is rejected and leaves nothing behind', async (
     [wide, /its text is UTF-16, but must be UTF-8/],
     [Buffer.from('no database'), /it is not a SQLite database, or it is encrypted/],
     [Buffer.alloc(8192, 7), /it is not a SQLite database, or it is encrypted/],
-    [whole.subarray(0, 8192), /it is truncated: it has 8192 bytes instead of 12288/],
     [damaged, /it is damaged \(/],
     [senseless, /it is damaged \(malformed database schema/],
-    [small, /its page size is 1024 bytes, but must be 4096: .*VACUUM/],
+    [whole.subarray(0, 8192), /it is truncated\. It has 8192 bytes instead of 12288/],
+    [small, /its page size is 1024 bytes, but must be 4096\. .*VACUUM/],
   ] as const) {
     const loading = databases.load('main', Readable.from([file]));
     await assert.rejects(loading, { code: 'invalid-request', message });
