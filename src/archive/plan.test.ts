@@ -61,9 +61,9 @@ test('readBackupPlan() says which field is wrong, and what it must be', () => {
     [{ interval: 'often' }, 'interval: it must be a duration such as 30s, 5m or 1h30m'],
     [{ vacuum: 'yes' }, 'vacuum: it must be true or false'],
     [{ databases: [] }, 'databases: it must be a list of strings, such as ["main"]'],
-    [{ sub: { ...BUCKET, bucket: '$NO' } }, 'sub: bucket: the environment variable NO is not set'],
-    [{ sub: { ...BUCKET, bucket: '$EMPTY' } }, 'sub: bucket: it is missing'],
-    [{ sub: { ...BUCKET, endpoint: 'a b' } }, 'sub: endpoint: it must be an address such as'],
+    [{ sub: { ...BUCKET, bucket: '$NO' } }, 'sub.bucket: the environment variable NO is not set'],
+    [{ sub: { ...BUCKET, bucket: '$EMPTY' } }, 'sub.bucket: it is missing'],
+    [{ sub: { ...BUCKET, endpoint: 'a b' } }, 'sub.endpoint: it must be an address such as'],
     [{ type: 'gcs' }, 'type: Google Cloud Storage is supported only through its S3 API'],
     [
       { nocompress: true },
@@ -73,7 +73,7 @@ test('readBackupPlan() says which field is wrong, and what it must be', () => {
   for (const [change, reason] of cases) {
     assert.throws(
       () => read(readBackupPlan, { ...BACKUP, ...change }),
-      (error: Error) => error.message.startsWith(`Cannot use ${FILE}: ${reason}`),
+      (error: Error) => error.message.startsWith(`Cannot use ${FILE} because of field ${reason}`),
       reason,
     );
   }

@@ -8,7 +8,7 @@ export interface HostPort {
   readonly port: number;
 }
 
-/** Splits `host:port` or `[ipv6]:port`; null when it is neither. */
+/** Splits `host:port` or `[ipv6]:port` into host and port. Returns null for any other form. */
 export function parseAddress(address: Address): HostPort | null {
   const match = /^(?:\[([^\]]+)\]|([^:[\]\s]+)):(\d{1,5})$/.exec(address);
   if (match === null) return null;
@@ -27,7 +27,7 @@ export function clientUrl(clientAddress: Address): string {
   return clientAddress.startsWith(HTTPS) ? clientAddress : `http://${clientAddress}`;
 }
 
-/** The client address of a node that clients reach over TLS. */
+/** Prefixes `host:port` with `https://`, to indicate that clients must connect over TLS. */
 export function secureClientAddress(address: Address): Address {
   return HTTPS + address;
 }

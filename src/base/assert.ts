@@ -16,7 +16,7 @@ export function must<T>(value: T | null | undefined, message: () => string): T {
   return value;
 }
 
-/** Marks the arm of a `switch` that the types say cannot be reached. */
+/** Checks that a `switch` is exhaustive. The call compiles only if every case was handled. */
 export function unreachable(value: never): never {
   throw new AssertionError(`Reached an impossible case: ${JSON.stringify(value)}`);
 }

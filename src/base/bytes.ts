@@ -22,14 +22,14 @@ export function encodeText(text: string): Uint8Array {
   return textEncoder.encode(text);
 }
 
-/** The text of UTF-8 `bytes`; malformed sequences become U+FFFD, a leading U+FEFF stays. */
+/** Decodes UTF-8. Malformed sequences become U+FFFD, and a leading byte order mark is kept. */
 export function decodeText(bytes: Uint8Array): string {
   return textDecoder.decode(bytes);
 }
 
 /**
- * V8 hashes longer strings by their length only, so a Map or Set lookup would compare the key with
- * every string of the same length.
+ * The longest string whose contents V8 hashes. Longer strings are hashed by length only, which
+ * makes them slow Map or Set keys: a lookup compares every key of the same length.
  */
 export const HASHED_LENGTH_MAX = 16_383;
 
@@ -175,7 +175,8 @@ export class ByteWriter {
   text(text: string): this {
     const worst = text.length * 3;
     this.#reserve(8 + worst);
-    // Short texts (worst case below 128 bytes) have a one-byte length: encode in place.
+    // If the UTF-8 is certain to be under 128 bytes, its length prefix takes exactly one byte. The
+    // string can then be encoded directly into the buffer, after that byte.
     if (worst < 128) {
       const { written } = textEncoder.encodeInto(text, this.#bytes.subarray(this.#length + 1));
       this.#bytes[this.#length] = written;
@@ -185,7 +186,7 @@ export class ByteWriter {
     return this.blob(textEncoder.encode(text));
   }
 
-  /** Overwrites four bytes written earlier, for lengths and checksums known later. */
+  /** Overwrites four bytes at offset `at`. Use it to fill in a length or checksum afterwards. */
   patchU32(at: number, value: number): void {
     this.#view.setUint32(at, value, true);
   }
@@ -212,10 +213,10 @@ export class ByteWriter {
   }
 }
 
-/** Reads a byte string; never throws on short input, see `failed`. */
+/** Decodes values from bytes. On truncated input it sets `failed` instead of throwing. */
 export class ByteReader {
   readonly #bytes: Uint8Array;
-  /** Created lazily, because most inputs are short and are read byte by byte. */
+  /** Decodes multi-byte numbers. It is created on first use, because most inputs never need it. */
   #view: DataView | null = null;
   #at: number;
   #failed = false;
@@ -225,7 +226,7 @@ export class ByteReader {
     this.#at = at;
   }
 
-  /** True after a read past the end of the input or of an invalid value. */
+  /** True once a read has gone past the end of the input or found an invalid value. */
   get failed(): boolean {
     return this.#failed;
   }
@@ -235,7 +236,7 @@ export class ByteReader {
     return this.#at;
   }
 
-  /** Bytes left. */
+  /** The number of bytes that have not been read yet. */
   get left(): number {
     return this.#bytes.length - this.#at;
   }
@@ -296,7 +297,10 @@ export class ByteReader {
     return zigzag % 2 === 0 ? zigzag / 2 : (zigzag + 1) / -2;
   }
 
-  /** A view (not a copy) of the next `length` bytes; empty when there are fewer. */
+  /**
+   * Returns a view of the next `length` bytes. If too few remain, sets `failed` and returns an
+   * empty array.
+   */
   raw(length: number): Uint8Array {
     return this.#take(length) ? this.#bytes.subarray(this.#at - length, this.#at) : NO_BYTES;
   }

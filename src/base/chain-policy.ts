@@ -4,44 +4,49 @@ import type { NodeId } from './ids.ts';
 /** How the entries of a database are replicated. */
 export type Protocol = 'raft' | 'chain';
 
-/** Which nodes a chain should have. */
+/** The settings that determine which nodes form a database's replication chain. */
 export interface ChainPolicy {
-  /** Exactly these nodes, from head to tail; empty: the coordinator chooses. */
+  /** The chain's nodes, from head to tail. If empty, the coordinator chooses the nodes. */
   readonly order: readonly NodeId[];
-  /** The number of nodes, in each zone if zones are used; 0: all nodes. */
+  /** The number of nodes in the chain, or per zone if zones are used. 0 means all nodes. */
   readonly length: number;
   /**
    * The zones to use, in order. A suffix sets a zone's node count: `eu:2` means two nodes in `eu`.
    */
   readonly zones: readonly string[];
-  /** Without `zones`: the number of zones that the coordinator chooses; 0: it ignores zones. */
+  /**
+   * The number of zones to spread the chain over if `zones` is empty. The coordinator chooses which
+   * ones. 0 means that zones are ignored.
+   */
   readonly zoneCount: number;
   /**
-   * Minimum number of members for accepting writes. 0 means two, or one for a single-node chain.
+   * The chain accepts writes only while it has at least this many members. 0 selects the default,
+   * which is two, or one for a single-node chain.
    */
   readonly minimum: number;
   /**
-   * If the chain is stopped in this epoch and its last members have been removed from the cluster,
-   * it restarts from the node with the newest log. Acknowledged writes may be lost. 0 disables it.
+   * Allows a chain to restart after its last members were removed from the cluster. If the chain
+   * stopped in this epoch, it restarts from the node with the newest log, which may lose
+   * acknowledged writes. 0 allows no such restart.
    */
   readonly restartEpoch: number;
 }
 
-/** The nodes that a chain has now. */
+/** The current membership of a replication chain. */
 export interface ChainView {
   /** Increases with every membership change. */
   readonly epoch: number;
   /** The members, from head to tail. */
   readonly order: readonly NodeId[];
-  /** Nodes that become members once they run and have caught up. */
+  /** Nodes that will become members once they are running and have caught up with the chain. */
   readonly joining: readonly NodeId[];
   /** With fewer members than this, the chain refuses writes. */
   readonly minimum: number;
-  /** The leader of the catalog, which repairs the chain; null during an election. */
+  /** The node that repairs the chain, which is the catalog's leader. Null during an election. */
   readonly coordinator: NodeId | null;
 }
 
-/** A chain over all nodes. */
+/** The default policy, which puts every node of the cluster in the chain. */
 export const DEFAULT_POLICY: ChainPolicy = {
   order: [],
   length: 0,
@@ -53,7 +58,11 @@ export const DEFAULT_POLICY: ChainPolicy = {
 
 const NAMES_MAX = 255;
 
-/** Checks part of a policy that a client sent. @throws {QuorliteError} `invalid-request` */
+/**
+ * Validates a chain policy sent by a client. Any of its fields may be omitted.
+ *
+ * @throws {QuorliteError} `invalid-request`
+ */
 export function checkPolicy(given: unknown): void {
   const names = Object.keys(DEFAULT_POLICY).join(', ');
   if (typeof given !== 'object' || given === null || Array.isArray(given))

@@ -13,7 +13,7 @@ const UNIT_NS: Readonly<Record<string, number>> = {
 /** Go keeps a duration in a signed 64-bit count of nanoseconds. */
 const NANOSECONDS_MAX = 2 ** 63;
 
-/** Maximum length of a duration string, because matching `SHAPE` takes quadratic time. */
+/** Maximum length of a duration string. The regex below takes quadratic time on long input. */
 const LENGTH_MAX = 64;
 
 const SHAPE = /^[-+]?(?:(?:\d+\.?\d*|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+$/;

@@ -7,13 +7,13 @@ export type ErrorCode =
   | 'invalid-request'
   /** The request comes from a web page whose origin is not allowed: nothing was done. */
   | 'forbidden'
-  /** The user is unknown, or may not do this: nothing was done. */
+  /** The user is unknown or lacks the required permission: nothing was done. */
   | 'unauthorized'
   /** The request names a host that this node does not serve: nothing was done. */
   | 'wrong-host'
   /** A configured limit was exceeded: nothing was done. */
   | 'too-large'
-  /** A queue is full: nothing was done, a later try may succeed. */
+  /** A queue is full, so nothing was done. A retry may succeed. */
   | 'overloaded'
   /** This node is not the leader and was asked not to forward: nothing was done. */
   | 'not-leader'
@@ -21,7 +21,10 @@ export type ErrorCode =
   | 'no-leader'
   /** The request timed out: nothing was done. */
   | 'timeout'
-  /** The leader was lost or a timeout expired after the write was submitted. It may commit. */
+  /**
+   * The write was submitted, but then the leader was lost or a timeout expired. The write may or
+   * may not be committed.
+   */
   | 'unknown-outcome'
   /** The transaction has already ended, and none of its changes were committed. */
   | 'transaction-ended'
@@ -29,31 +32,31 @@ export type ErrorCode =
   | 'already-done'
   /** The request is too old to check whether it already ran. It was not executed this time. */
   | 'forgotten'
-  /** The requested changes were not recorded or are no longer retained. */
+  /** The client asked for row changes that were not recorded or have since been deleted. */
   | 'not-kept'
   /** The write did not commit: another entry replaced it in the log. */
   | 'superseded'
-  /** A read could not be answered within the staleness it allows. */
+  /** This node's data is more out of date than the read request allows. */
   | 'stale-read'
   /** The node is shutting down: nothing was done. */
   | 'stopping'
   /** The node is still starting or recovering: nothing was done. */
   | 'not-ready'
-  /** A chain lacks members, or this node cannot reach it: nothing was done. */
+  /** The replication chain has too few members or is unreachable: nothing was done. */
   | 'unavailable'
   /** A membership change is already under way, or the change asked for is not possible. */
   | 'membership'
   /** This node is not (or no longer) part of the cluster it tries to talk to. */
   | 'not-member'
-  /** The other side belongs to another cluster. */
+  /** The remote node or the data directory belongs to a different cluster. */
   | 'wrong-cluster'
-  /** The other node knows this node id with a different data directory. */
+  /** A peer or a file associates this node's id with a different data directory. */
   | 'wrong-incarnation'
   /** A file or peer has a format or version this build does not read. */
   | 'wrong-version'
-  /** Another process holds the data directory. */
+  /** Another process has locked the data directory. */
   | 'locked'
-  /** An address cannot be listened on. */
+  /** The node cannot listen on a network address. */
   | 'address'
   /** A disk operation failed. A failed write stops the node. */
   | 'disk'
@@ -67,7 +70,7 @@ export type ErrorCode =
   | 'no-data'
   /** There is no database of this name: nothing was done. */
   | 'unknown-database'
-  /** The database is being replaced: nothing was done. Retry on its replacement. */
+  /** The database is being replaced, so nothing was done. Retry on the new database. */
   | 'moved'
   /** Another database, user or token has this name: nothing was done. */
   | 'name-taken'
@@ -87,7 +90,7 @@ export class QuorliteError extends Error {
     this.code = code;
   }
 
-  /** Turns anything caught into a QuorliteError; `code` is used when it is not one already. */
+  /** Wraps a caught value in a QuorliteError with `code`. A QuorliteError is returned as is. */
   static from(cause: unknown, code: ErrorCode): QuorliteError {
     if (cause instanceof QuorliteError) return cause;
     return new QuorliteError(code, messageOf(cause), { cause });

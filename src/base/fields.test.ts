@@ -39,7 +39,7 @@ test('parse() reports why the file cannot be read', () => {
 test('port() rejects invalid ports', () => {
   for (const port of [0, 65_536, 1.5, '"a"', '""', true]) {
     assert.throws(() => parse(`{"port": ${port}}`).port('port', 1), {
-      message: 'Cannot use the file: port: it must be a number from 1 to 65535',
+      message: 'Cannot use the file because of field port: it must be a number from 1 to 65535',
     });
   }
   assert.equal(parse('{}').port('port', 7), 7);

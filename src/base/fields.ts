@@ -6,21 +6,24 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 
 type Values = Readonly<Record<string, unknown>>;
 
+/** The location of a value: its file, then the names of the nested fields that lead to it. */
+type Place = readonly [file: string, ...fields: string[]];
+
 /**
  * Reads and validates an object in a JSON configuration file. Fields are read by name, and `finish`
  * rejects any that were not read. Errors name the file, the field and the expected value.
  */
 export class Fields {
   readonly #values: Values;
-  /** The prefix of error messages: the file name and the object's path within the file. */
-  readonly #place: string;
+  /** Where this object is, for error messages. */
+  readonly #place: Place;
   readonly #environment: Environment;
   readonly #taken = new Set<string>();
 
-  constructor(values: unknown, place: string, environment: Environment) {
+  constructor(values: unknown, place: Place, environment: Environment) {
     this.#place = place;
     this.#environment = environment;
-    if (!isObject(values)) throw wrong(`${place} must be an object, such as {"version": 1}`);
+    if (!isObject(values)) throw invalid(place, 'it must be an object');
     this.#values = values;
   }
 
@@ -28,23 +31,23 @@ export class Fields {
    * Parses the JSON returned by `read`. Environment variables outside strings are expanded first,
    * so they can supply numbers. Errors never quote the file, because it may contain passwords.
    */
-  static parse(read: () => string, place: string, environment: Environment): Fields {
+  static parse(read: () => string, file: string, environment: Environment): Fields {
     let text: string;
     try {
       text = read();
     } catch (error) {
-      throw wrong(`${place}: ${messageOf(error)}`);
+      throw invalid([file], messageOf(error));
     }
     const json = text.replaceAll(
       /"(?:[^"\\]|\\.)*"|\$(?:\{(\w+)\}|(\w+))/g,
       (found, braced?: string, plain?: string) => environment[braced ?? plain ?? ''] ?? found,
     );
     try {
-      return new Fields(JSON.parse(json), place, environment);
+      return new Fields(JSON.parse(json), [file], environment);
     } catch (error) {
       if (error instanceof QuorliteError) throw error;
       const where = /\(line \d+ column \d+\)/.exec(messageOf(error));
-      throw wrong(`${place}: it is not JSON${where === null ? '' : ` ${where[0]}`}`);
+      throw invalid([file], `it is not JSON${where === null ? '' : ` ${where[0]}`}`);
     }
   }
 
@@ -54,7 +57,8 @@ export class Fields {
   }
 
   /**
-   * Reads a string and expands `$NAME` and `${NAME}`. `missing` is the default, if there is one.
+   * Reads a string and expands the environment variables `$NAME` and `${NAME}` in it. `missing` is
+   * the default value; without a default, the field is required.
    */
   text(name: string, missing?: string): string {
     const value = this.#take(name) ?? missing ?? '';
@@ -78,7 +82,10 @@ export class Fields {
     throw this.refusal(name, 'it must be a duration such as 30s, 5m or 1h30m');
   }
 
-  /** Reads a Go duration, such as `200ms` or a number of nanoseconds, as milliseconds. */
+  /**
+   * Reads a duration, given as a string such as `200ms` or as a number of nanoseconds. Returns
+   * whole milliseconds, or the default `missing` if the field is absent or rounds to zero.
+   */
   milliseconds(name: string, missing: number): number {
     const value = this.#take(name);
     if (value === undefined) return missing;
@@ -114,7 +121,7 @@ export class Fields {
 
   /** Reads a nested object. It is required unless a default is given in `missing`. */
   fields(name: string, missing?: Values): Fields {
-    return new Fields(this.#take(name) ?? missing, `${this.#place}: ${name}`, this.#environment);
+    return new Fields(this.#take(name) ?? missing, [...this.#place, name], this.#environment);
   }
 
   /** Whether the field exists. Does not mark it as read. */
@@ -137,7 +144,7 @@ export class Fields {
 
   /** Creates the error for an invalid field. */
   refusal(name: string, reason: string): QuorliteError {
-    return wrong(`${this.#place}: ${name}: ${reason}`);
+    return invalid([...this.#place, name], reason);
   }
 
   #take(name: string): unknown {
@@ -160,6 +167,7 @@ function isObject(value: unknown): value is Values {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-function wrong(reason: string): QuorliteError {
-  return new QuorliteError('configuration', `Cannot use ${reason}`);
+function invalid([file, ...fields]: Place, reason: string): QuorliteError {
+  const field = fields.length === 0 ? '' : ` because of field ${fields.join('.')}`;
+  return new QuorliteError('configuration', `Cannot use ${file}${field}: ${reason}`);
 }

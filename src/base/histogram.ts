@@ -1,6 +1,6 @@
 /**
- * Upper bounds of the histogram buckets in milliseconds. They range from a single-row read to the
- * default request timeout.
+ * Upper bounds of the histogram buckets, in milliseconds. The lowest is about the time to read one
+ * row, and the highest is the default request timeout.
  */
 export const BOUNDS_MS: readonly number[] = [
   0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10_000, 30_000,

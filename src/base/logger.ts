@@ -1,7 +1,10 @@
 /** The structured fields of a log message. */
 export type LogFields = Readonly<Record<string, unknown>>;
 
-/** Logs one message. Undefined for disabled levels, so `logger.debug?.(…)` costs nothing. */
+/**
+ * Logs one message. A `Logger` has no such function for a disabled level, so a call such as
+ * `logger.debug?.(…)` does not even evaluate its arguments.
+ */
 export type LogLine = (message: string, fields?: LogFields) => void;
 
 /** Writes diagnostic messages for operators. Unrelated to the replicated log. */

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { below, between, hexadecimal, Sfc32 } from './prng.ts';
 
-test('Sfc32 gives the same numbers for the same seed, others for another stream', () => {
+test('Sfc32 repeats its sequence for the same seed, unless the stream number differs', () => {
   const draw = (stream: number): number[] => {
     const random = new Sfc32(1, 2, stream);
     return Array.from({ length: 4 }, () => random.uint32());
@@ -12,7 +12,7 @@ test('Sfc32 gives the same numbers for the same seed, others for another stream'
   assert.notDeepEqual(draw(0), draw(1));
 });
 
-test('Sfc32 produces the golden sequence, on which stored entries depend', () => {
+test('Sfc32 output for a fixed seed never changes, because stored entries depend on it', () => {
   const random = new Sfc32(0x12345678, 0x9abcdef0, 7);
   assert.deepEqual(
     Array.from({ length: 4 }, () => random.uint32()),

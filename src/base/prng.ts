@@ -21,14 +21,20 @@ export function hexadecimal(random: Random, digits: number): string {
   return text.slice(0, digits);
 }
 
-/** sfc32 (Chris Doty-Humphrey, PractRand): 128 bits of state, 32-bit integer arithmetic only. */
+/**
+ * The sfc32 pseudorandom number generator (Chris Doty-Humphrey, PractRand). It has 128 bits of
+ * state and needs only 32-bit integer arithmetic.
+ */
 export class Sfc32 implements Random {
   #a: number;
   #b: number;
   #c: number;
   #counter = 1;
 
-  /** `low` and `high` are the two halves of a 64-bit seed; `stream` separates uses of one seed. */
+  /**
+   * `low` and `high` are the two halves of a 64-bit seed. Each value of `stream` gives a different
+   * sequence for the same seed.
+   */
   constructor(low: number, high: number, stream = 0) {
     this.#a = low | 0;
     this.#b = high | 0;

@@ -1,6 +1,9 @@
 /** A client that is waiting for a response. */
 export interface Reader {
-  /** Calls `left` when the client stops waiting: possibly at once, or even after the response. */
+  /**
+   * Calls `left` when the client stops waiting, or immediately if it already has. The call may also
+   * come after the response was sent.
+   */
   whenLeft(left: () => void): void;
 }
 

@@ -3,10 +3,13 @@ import { equalBytes } from './bytes.ts';
 /** Keeps a leading byte order mark, so that data is returned unchanged. */
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
-/** Up to this many bytes a loop over ASCII beats the call into TextDecoder (measured: 32 to 48). */
+/**
+ * Up to this length, decoding ASCII in a loop is faster than calling TextDecoder. The measured
+ * break-even point is 32 to 48 bytes.
+ */
 const LOOP_BYTES_MAX = 32;
 
-/** Size of the cache of decoded SQL strings. Each slot holds the last string that hashed to it. */
+/** Number of slots in the cache of decoded strings. Each holds the last string hashed to it. */
 const MEMO_SLOTS = 256;
 const MEMO_BYTES_MAX = 1024;
 

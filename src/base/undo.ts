@@ -18,7 +18,7 @@ export class Undo {
     this.#steps.push(step);
   }
 
-  /** Undoes everything; a second call does nothing. */
+  /** Runs the cleanup steps, newest first. Each step runs only once, even if `run` is repeated. */
   async run(): Promise<void> {
     for (let step = this.#steps.pop(); step !== undefined; step = this.#steps.pop()) await step();
   }

@@ -49,18 +49,19 @@ test('parseDiscovery() says which field is wrong, and what it must be', () => {
     ['etcd-kv', { endpoints: ['http://a:1/b'] }, 'endpoints: each must be like 10.0.0.1:2379 or'],
     ['etcd-kv', { endpoints: ['http://u:secret@a:1'] }, 'endpoints: each must be like'],
     ['etcd-kv', tls({ cert_file: file }), 'tls_config: it needs both cert_file and key_file'],
-    ['etcd-kv', tls({ ca_file: `${FOLDER}/no` }), 'tls_config: ca_file: ENOENT'],
+    ['etcd-kv', tls({ ca_file: `${FOLDER}/no` }), 'tls_config.ca_file: ENOENT'],
     ['etcd-kv', tls({ cert_file: file, key_file: file }), 'tls_config: a certificate or key is'],
     ['consul-kv', { scheme: 'ftp' }, 'address: it must be like 10.0.0.1:8500, with the scheme'],
-    ['consul-kv', { basic_auth: { user: 'a' } }, 'basic_auth: user: there is no such field'],
+    ['consul-kv', { basic_auth: { user: 'a' } }, 'basic_auth.user: there is no such field'],
     ['consul-kv', { token_file: `${FOLDER}/no` }, 'token_file: ENOENT'],
   ];
   for (const [mode, fields, reason] of cases) {
     assert.throws(
       () => parse({ mode, config: JSON.stringify(fields) }),
       ({ message }: Error) =>
-        message.startsWith(`Cannot use the configuration of discovery: ${reason}`) &&
-        !message.includes('secret'),
+        message.startsWith(
+          `Cannot use the configuration of discovery because of field ${reason}`,
+        ) && !message.includes('secret'),
       reason,
     );
   }

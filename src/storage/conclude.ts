@@ -9,19 +9,20 @@ import type { Recovered } from './recover.ts';
 /** A group's state as recovered from the journal. */
 export interface RecoveredGroup {
   readonly hardState: HardState;
-  /** The snapshot mark after which the log starts; null if it starts at entry 1. */
+  /** Describes the snapshot that precedes `entries`. Null if the log starts at entry 1. */
   readonly mark: SnapshotMark | null;
-  /** All entries after the mark, without gaps. */
+  /** All log entries after the snapshot, without gaps. */
   readonly entries: Entry[];
   /** The highest index known to be committed; never beyond the last entry. */
   readonly commit: Index;
-  /** Why acknowledged entries may be missing, or null. */
+  /** The reason why the group may have lost acknowledged entries, or null if it is intact. */
   readonly recovering: string | null;
 }
 
-/** The recovered groups, and the repairs to write so that the next start gets the same result. */
+/** The final result of journal recovery. */
 export interface Conclusion {
   readonly groups: Map<GroupId, RecoveredGroup>;
+  /** Changes to write to the journal, so that the next startup recovers the same state. */
   readonly repairs: readonly Change[];
 }
 
@@ -70,7 +71,8 @@ function concludeGroup(
   const { entries, missing } = log?.after(start) ?? { entries: [], missing: null };
   const repairs: Change[] = [];
   if (missing !== null) {
-    // Truncate at the gap, so that the entries after it do not reappear once it is filled.
+    // Truncate the stored log at the missing entry. Otherwise the old entries after it would
+    // reappear in a later replay, once the missing entry has been written again.
     const last = missing - 1;
     repairs.push({ kind: 'entries', group, first: missing, last, bytes: 0, commit: 0 });
   }
@@ -89,8 +91,8 @@ function concludeGroup(
     repairs.push({ kind: 'hard-state', group, hardState: vote.hardState });
   }
   if (reason !== summary.recovering) repairs.push({ kind: 'recovering', group, reason });
-  // Lost frames may have overwritten the surviving entries. In that case, discard the stored commit
-  // index and wait for the leader's.
+  // If frames were lost, the surviving entries may be outdated ones that those frames replaced.
+  // They must not count as committed, so reset the commit index to the start of the log.
   const commit = reason === null ? Math.min(Math.max(summary.commit, start), last) : start;
   return {
     group: { hardState: vote.hardState, mark, entries, commit, recovering: reason },
@@ -99,9 +101,12 @@ function concludeGroup(
 }
 
 /**
- * Returns the group's term and vote, and a reason if they show that frames were lost. The meta file
- * is written after the frame, so a newer state there means that the frame is lost. If the latest
- * vote is unknown, the node assumes that it voted for itself, so that it cannot vote twice.
+ * Determines the group's term and vote. Also returns a `reason` if there is evidence that journal
+ * frames were lost. For example, the meta file is written after the journal, so it can have a newer
+ * term only if the journal lost a frame.
+ *
+ * If its latest vote is unknown, the node assumes that it voted for itself. This prevents it from
+ * voting a second time in that term.
  */
 function concludeVote(
   recovered: Recovered,

@@ -12,18 +12,22 @@ import { decodeSegmentHeader, segmentName } from './segment.ts';
 /** Maximum ratio of the total size of segments to the size of the entries still needed. */
 const PINNED_MAX = 4;
 
-/** Whether old entries keep so many segments from being deleted that they should be copied. */
+/**
+ * Whether the segment files are much larger than the entries still needed from them. If so, the
+ * oldest entries should be copied to the end of the journal, so that their segment can be deleted.
+ */
 export function pinsTooMuch(ledger: Ledger, segmentBytes: number): boolean {
   const ideal = ledger.liveBytes + segmentBytes;
   return ledger.bytes > PINNED_MAX * ideal;
 }
 
 /**
- * Copies the oldest segment's live entries to the end of the journal, so that the segment can be
- * deleted. Returns false if the segment is damaged; it is then left for recovery at the next start.
+ * Copies the entries that are still needed from the oldest segment to the end of the journal, so
+ * that the segment can be deleted. Returns false if the segment is damaged. The damage is then
+ * handled by recovery at the next startup.
  *
- * Entries that the pending `changes` replace are not copied. Replay uses a copied entry wherever
- * the log has none, so copying a replaced entry could bring it back.
+ * Entries that the pending `changes` overwrite are not copied. Replay fills gaps in the log with
+ * copied entries, so a copy could bring an overwritten entry back.
  */
 export function copyForward(
   place: { readonly disk: Disk; readonly directory: string; readonly segment: number },
@@ -54,8 +58,9 @@ export function copyForward(
 }
 
 /**
- * Returns the newest version of each entry, by group and index, in a segment's frames up to `end`.
- * Returns null if one of these frames is damaged or missing. Later frames may be torn by a crash.
+ * Reads a segment's frames up to sequence number `end`, and returns the newest version of each
+ * entry, by group and index. Returns null if one of these frames is damaged or missing. Frames
+ * after `end` are ignored, because a crash may have left them incomplete.
  */
 function readEntries(
   bytes: Uint8Array,

@@ -65,7 +65,7 @@ test('the directory of a removed node is reset, even if a crash interrupts the r
   }
 });
 
-test('a directory is durable before it is used, also one that a killed process left', () => {
+test('a directory is synced before use, even if a killed process created it', () => {
   const disk = new MemoryDisk();
   const synced = new Set<string>();
   let isDead = false;
@@ -103,7 +103,7 @@ test('open() tolerates a parent directory that it is not allowed to sync', () =>
   }
 });
 
-test('setCluster() is durable, and another cluster is refused ever after', () => {
+test('setCluster() is durable, and a different cluster id is then rejected', () => {
   const disk = new MemoryDisk();
   const directory = DataDirectory.open(optionsOn(disk));
   directory.setCluster(CLUSTER);
@@ -117,7 +117,7 @@ test('setCluster() is durable, and another cluster is refused ever after', () =>
   assert.throws(() => DataDirectory.open(options), { code: 'wrong-cluster' });
 });
 
-test('DataDirectory.open() refuses another node, another format and a missing file', () => {
+test('DataDirectory.open() rejects a wrong node id and a bad or missing quorlite.json', () => {
   const disk = new MemoryDisk();
   DataDirectory.open(optionsOn(disk));
   const file = '/data/quorlite.json';
@@ -125,7 +125,7 @@ test('DataDirectory.open() refuses another node, another format and a missing fi
   assert.throws(() => DataDirectory.open(other), { code: 'configuration', message: /node a$/ });
   for (const [formatVersion, message] of [
     [3, /made by quorlite 9\.0\.0 with format 3/],
-    [1, /made by quorlite 0\.1.*To migrate the data: sqlite3 /],
+    [1, /made by quorlite 0\.1.*To migrate the data, .*sqlite3 /],
   ] as const) {
     disk.replace(file, encodeText(JSON.stringify({ formatVersion, createdBy: '9.0.0' })));
     const expected = { code: 'wrong-version', message };
@@ -146,7 +146,7 @@ test('DirectoryLock.acquire() is exclusive, names the holder, and is released on
     assert.throws(() => DirectoryLock.acquire(path), held);
     first.close();
     DirectoryLock.acquire(path).close();
-    // A process that dies with the lock held.
+    // Run a child process that is killed while it holds the lock.
     const module = new URL('./lock.ts', import.meta.url).href;
     const script = `const { DirectoryLock } = await import('${module}');
       globalThis.held = DirectoryLock.acquire(${JSON.stringify(path)});

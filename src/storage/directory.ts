@@ -19,7 +19,7 @@ interface Identification {
   readonly incarnation: Incarnation;
   /** The quorlite version that created the directory; informational only. */
   readonly createdBy: string;
-  /** The node was removed from its cluster. The next start deletes its data. */
+  /** True if the node was removed from its cluster. Its data is then deleted at the next start. */
   readonly hasLeft: boolean;
   /** Member addresses of the cluster that the node left. Cleared when it joins a cluster. */
   readonly rejoin: readonly Address[];
@@ -33,9 +33,9 @@ export interface DirectoryOptions {
   readonly node: NodeId;
   /** The cluster that the directory must belong to; null accepts any cluster. */
   readonly cluster: ClusterId | null;
-  /** Generates the incarnation id of a new directory. */
+  /** Generates a new directory's unique id, called its incarnation. */
   readonly random: Random;
-  /** Version of this quorlite. */
+  /** The version of the running quorlite. It is recorded when a directory is created. */
   readonly createdBy: string;
 }
 
@@ -105,7 +105,7 @@ export class DataDirectory {
     return directory;
   }
 
-  /** Null until the node belongs to a cluster. */
+  /** The id of the node's cluster, or null if the node does not belong to one yet. */
   get cluster(): ClusterId | null {
     return this.#identification.clusterId;
   }
@@ -140,15 +140,17 @@ export class DataDirectory {
     const directory = `${this.path}/databases/${group}`;
     if (!this.#disk.exists(directory)) {
       this.#disk.makeDirectory(directory);
-      // The directory must be durable before the journal drops entries applied to this database.
+      // Make the new directory durable now. The journal later drops the entries that were applied
+      // to the database, so losing the directory in a crash would lose data.
       this.#disk.syncDirectory(`${this.path}/databases`);
     }
     return directory;
   }
 
   /**
-   * Like `databasePath`, but also creates or checks an empty marker file whose name identifies the
-   * group and node that own the directory. Call it before opening the database.
+   * Returns the directory of a group's database, after checking that it belongs to this group and
+   * node. The owner is recorded in the name of an empty marker file, which is created on first use.
+   * Call this before opening the database.
    *
    * @throws {QuorliteError} `configuration` if the directory belongs to another group or node
    */
@@ -211,7 +213,10 @@ export class DataDirectory {
   }
 }
 
-/** Deletes all cluster data. Keeps `quorlite.json`, so that an interrupted deletion is repeated. */
+/**
+ * Deletes all cluster data. Keeps `quorlite.json`, which records that the node has left its
+ * cluster, so that the next start finishes the deletion if a crash interrupts it.
+ */
 function clear(disk: Disk, path: string): void {
   const remove = (name: string): void => {
     if (disk.exists(`${path}/${name}`)) disk.remove(`${path}/${name}`);
@@ -254,18 +259,18 @@ function createIdentification(
     hasLeft: false,
     rejoin,
   };
-  syncAbove(disk, path);
+  syncAncestors(disk, path);
   writeIdentification(disk, path, identification);
   return identification;
 }
 
 /** Syncs the ancestors of `path`, because they may have just been created too. */
-function syncAbove(disk: Disk, path: string): void {
+function syncAncestors(disk: Disk, path: string): void {
   for (let below = path, above = parentOf(path); above !== below; above = parentOf(above)) {
     try {
       disk.syncDirectory(above);
     } catch (error) {
-      if (isBroken(error)) throw error;
+      if (isIoError(error)) throw error;
       // We cannot read or sync this directory, so we did not create it and it needs no sync.
       return;
     }
@@ -274,7 +279,7 @@ function syncAbove(disk: Disk, path: string): void {
 }
 
 /** Whether a sync failed with an I/O error, as opposed to being forbidden or unsupported. */
-function isBroken(error: unknown): boolean {
+function isIoError(error: unknown): boolean {
   const cause = error instanceof Error ? error.cause : null;
   return !(cause instanceof Error && 'code' in cause && cause.code !== 'EIO');
 }
@@ -299,16 +304,17 @@ export function readIdentification(disk: Disk, file: string): Identification {
     throw new QuorliteError(
       'wrong-version',
       `Cannot open ${file}: it was made by quorlite ${String(createdBy)} with format ` +
-        `${formatVersion}; this release supports ${DIRECTORY_VERSION}. Use a newer quorlite`,
+        `${formatVersion}; this release supports format ${DIRECTORY_VERSION}. Upgrade quorlite`,
     );
   }
   if (formatVersion === 1) {
     throw new QuorliteError(
       'wrong-version',
       `Cannot open ${file}: it was made by quorlite 0.1, which stored databases in a different ` +
-        "format. To migrate the data: sqlite3 databases/main/main.db 'DROP TABLE " +
-        "__quorlite_state' .dump > dump.sql (in a copy of this directory), start with an empty " +
-        'data directory, then quorlite shell --file dump.sql',
+        'format. To migrate the data, copy this directory and run ' +
+        "`sqlite3 databases/main/main.db 'DROP TABLE __quorlite_state' .dump > dump.sql` " +
+        'in the copy. Then start the node with an empty data directory, and run ' +
+        '`quorlite shell --file dump.sql`',
     );
   }
   if (
@@ -317,7 +323,10 @@ export function readIdentification(disk: Disk, file: string): Identification {
     typeof incarnation !== 'string' ||
     (clusterId !== null && typeof clusterId !== 'string')
   ) {
-    throw new QuorliteError('corrupt', `Cannot read ${file}: fields are missing`);
+    throw new QuorliteError(
+      'corrupt',
+      `Cannot read ${file}: required fields are missing or invalid`,
+    );
   }
   const by = typeof createdBy === 'string' ? createdBy : '';
   return {

@@ -21,7 +21,7 @@ testDiskPort('MemoryDisk', () => {
   return { disk, directory: '/data' };
 });
 
-test('L5: MemoryDisk.crash() loses names whose directory was not synced, in order', () => {
+test('L5: MemoryDisk.crash() loses files created after the last directory sync', () => {
   const disk = new MemoryDisk();
   disk.makeDirectory('/data');
   for (const name of ['a', 'b', 'c']) {
@@ -48,7 +48,7 @@ test('MemoryDisk.crash() keeps what was synced and loses sectors that were not',
   assert.throws(() => file.sync(), /process that opened it died/);
 });
 
-test('L3: MemoryDisk.sync() that failed succeeds the next time with the data lost', () => {
+test('L3: after a failed MemoryDisk sync, the next sync succeeds but the data is lost', () => {
   const disk = new MemoryDisk();
   disk.makeDirectory('/data');
   const file = disk.open('/data/a', 'create');

@@ -7,7 +7,7 @@ export interface Disk {
   /** Opens a file for reading and writing. Mode `create` creates it and fails if it exists. */
   open(path: string, mode: 'create' | 'existing'): DiskFile;
   exists(path: string): boolean;
-  /** Names in a directory, sorted. */
+  /** Returns the sorted names of the files and subdirectories in `directory`. */
   list(directory: string): string[];
   /** Creates a directory and any missing parents. It is durable once its parent is synced. */
   makeDirectory(path: string): void;

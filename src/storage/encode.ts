@@ -25,9 +25,11 @@ import {
 import type { MovedFrame } from './recover.ts';
 
 /**
- * Encodes a Raft write as frames, ordered so that any prefix that survives a crash is a valid
- * state. A frame's commit index therefore never covers entries in later frames. If those frames
- * were lost, it would mark the old entries that they were to replace as committed.
+ * Encodes a Raft write as journal frames. A crash may keep only the first few frames, so every
+ * prefix of them must describe a valid state.
+ *
+ * In particular, the commit index stored in a frame never covers entries in later frames. If the
+ * later frames were lost, the old entries at those indexes would wrongly count as committed.
  */
 export function writeFrames(
   out: FrameWriter,
@@ -48,7 +50,10 @@ export function writeFrames(
   if (compacted !== null) writeChange(out, { kind: 'compacted', group, mark: compacted }, changes);
 }
 
-/** Adds `change` to `changes` and encodes its frame, if any. For entries, use `writeEntries`. */
+/**
+ * Adds `change` to `changes` and encodes it as a frame, unless its kind needs no frame. To write
+ * log entries, use `writeEntries` instead.
+ */
 export function writeChange(out: FrameWriter, change: Change, changes: Change[]): void {
   changes.push(change);
   switch (change.kind) {
@@ -65,11 +70,11 @@ export function writeChange(out: FrameWriter, change: Change, changes: Change[])
       break;
     }
     case 'recovering':
-      encodeRecovering(out.begin(named('recovering', change.group)), change.reason);
+      encodeRecovering(out.begin(headerFields('recovering', change.group)), change.reason);
       out.end();
       break;
     case 'forgotten':
-      out.begin(named('forgotten', change.group));
+      out.begin(headerFields('forgotten', change.group));
       out.end();
       break;
     case 'entries': {
@@ -89,7 +94,7 @@ export function writeChange(out: FrameWriter, change: Change, changes: Change[])
   }
 }
 
-/** New log entries or, with `FRAME_COPIED`, entries copied from an older segment. */
+/** Log entries to encode. `flags` has `FRAME_COPIED` if they are copied from an older segment. */
 export interface EntriesToWrite {
   readonly group: GroupId;
   readonly entries: readonly Entry[];
@@ -133,13 +138,13 @@ export function writeMoved(out: FrameWriter, { frame, payload }: MovedFrame): vo
 
 /** Encodes the checkpoint frame that begins every segment. */
 export function writeCheckpoint(out: FrameWriter, checkpoint: Checkpoint): void {
-  encodeCheckpoint(out.begin(named('checkpoint', NODE_FRAME)), checkpoint);
+  encodeCheckpoint(out.begin(headerFields('checkpoint', NODE_FRAME)), checkpoint);
   out.end();
 }
 
 /** Encodes a frame that records the journal's durable position and the groups' commit indexes. */
 export function writeDurableMark(out: FrameWriter, hints: readonly CommitHint[]): void {
-  encodeCommitHints(out.begin(named('durable-mark', NODE_FRAME)), hints);
+  encodeCommitHints(out.begin(headerFields('durable-mark', NODE_FRAME)), hints);
   out.end();
 }
 
@@ -154,7 +159,7 @@ function writeHardState(
   out.end();
 }
 
-function named(
+function headerFields(
   kind: FrameKind,
   group: number,
 ): {

@@ -1,4 +1,7 @@
-/** Golden bytes: a change here is a change of format, and needs a new version. */
+/**
+ * Compares encoded data with the golden files in testdata/. If a golden file has to change, the
+ * on-disk format has changed and needs a new version number.
+ */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { test } from 'node:test';
@@ -89,7 +92,7 @@ const FRAMES: { readonly [name: string]: (out: FrameWriter, changes: Change[]) =
   forgotten: (out, changes) => writeChange(out, { kind: 'forgotten', group: 2 }, changes),
 };
 
-/** Compares with testdata/NAME.hex; QUORLITE_GOLDEN=write makes the file. */
+/** Asserts that `bytes` match testdata/NAME.hex. Set QUORLITE_GOLDEN=write to update that file. */
 function assertGolden(name: string, bytes: Uint8Array): void {
   const path = new URL(`./testdata/${name}.hex`, import.meta.url);
   const lines: string[] = [];
@@ -104,7 +107,7 @@ function assertGolden(name: string, bytes: Uint8Array): void {
 }
 
 for (const [name, write] of Object.entries(FRAMES)) {
-  test(`the bytes of a frame are those of testdata/frame-${name}.hex`, () => {
+  test(`an encoded frame matches testdata/frame-${name}.hex`, () => {
     const out = new FrameWriter();
     write(out, []);
     const { bytes } = out.seal(PLACE);
@@ -120,7 +123,7 @@ for (const [name, write] of Object.entries(FRAMES)) {
   });
 }
 
-test('the bytes of a segment header and a meta slot are those of testdata', () => {
+test('an encoded segment header and meta slot match their golden files', () => {
   const identity = { cluster: CLUSTER, node: 'node-1', incarnation: '0123456789abcdef' };
   const header = { seq: 258, bytes: 16777216, createdAt: 1_700_000_000_000, identity };
   const { block, salt } = encodeSegmentHeader(header);
@@ -160,7 +163,7 @@ test('decodeSegmentHeader() and decodeSlot() report a newer format version', () 
   assert.equal(decodeSlot(new Uint8Array(4096)).kind, 'empty');
 });
 
-/** The same block with another format number and the checksum that goes with it. */
+/** Returns a copy of `block` with the given format version and a recomputed checksum. */
 function withVersion(block: Uint8Array, version: number): Uint8Array {
   const changed = block.slice();
   const view = new DataView(changed.buffer);
@@ -212,7 +215,7 @@ test('a sealed flush group has no blank sector, ends with filler, and can be dec
   );
 });
 
-test('chooseMask() finds a mask that no sector repeats', () => {
+test('chooseMask() finds a mask that turns no sector into zeros', () => {
   const bytes = new Uint8Array(SECTOR_BYTES * 4);
   applyMask(bytes, SECTOR_BYTES, SECTOR_BYTES * 2, 1);
   applyMask(bytes, SECTOR_BYTES * 2, SECTOR_BYTES * 3, 2);

@@ -21,14 +21,14 @@ import {
 
 /** Initial buffer size. The buffer grows as needed. */
 const CAPACITY_BYTES = 16 * 1024;
-/** A buffer that grew beyond this for one large write is not kept. */
+/** If a large write grows the buffer beyond this size, the buffer is freed instead of reused. */
 const CAPACITY_BYTES_KEPT = 8 * 1024 * 1024;
-/** The filler byte of pad frames. It must not be zero. */
+/** The filler byte of pad frames. It is not zero, because recovery treats zeros as unwritten. */
 const PAD_BYTE = 0x5a;
 const PAD = new Uint8Array(SECTOR_BYTES + FRAME_HEADER_BYTES).fill(PAD_BYTE);
 
 /** The header fields that describe a frame's type and contents. */
-export interface FrameName {
+export interface FrameFields {
   readonly kind: FrameKind;
   readonly flags: number;
   readonly group: number;
@@ -40,22 +40,22 @@ export interface FrameName {
 /** The position in the journal of a flush group (the frames covered by one sync). */
 export interface Placement {
   readonly salt: number;
-  /** Byte offset in the segment, a multiple of the sector. */
+  /** Byte offset in the segment. It is a multiple of the sector size. */
   readonly offset: number;
   /** Offset of the first byte that the next sync will make durable; at most `offset`. */
   readonly flushOffset: number;
   /** Sequence number of the first frame. */
   readonly seq: number;
   readonly durableSeq: number;
-  /** Header checksum of the frame before. */
+  /** The header checksum of the previous frame in the journal. */
   readonly chain: number;
-  /** Whether the flush group ends here. */
+  /** False if more frames will be written before the next sync. */
   readonly last: boolean;
 }
 
-/** A flush group ready to be written. */
+/** A batch of fully encoded frames, ready to be written to a segment. */
 export interface SealedFrames {
-  /** A view, valid until the writer is reset. */
+  /** The encoded frames. This view of the writer's buffer is valid until the writer is reset. */
   readonly bytes: Uint8Array;
   readonly lastSeq: number;
   readonly chain: number;
@@ -70,7 +70,7 @@ export class FrameWriter {
   readonly #starts: number[] = [];
   #opened = false;
 
-  /** Frames collected so far. */
+  /** The number of frames collected so far. */
   get frames(): number {
     return this.#starts.length;
   }
@@ -81,23 +81,24 @@ export class FrameWriter {
   }
 
   /** Starts a frame. Write its payload to the returned writer, then call `end`. */
-  begin(name: FrameName): ByteWriter {
+  begin(name: FrameFields): ByteWriter {
     assert(!this.#opened, () => `Cannot begin a ${name.kind} frame before the previous frame ends`);
     this.#opened = true;
     const out = this.#bytes;
     this.#starts.push(out.length);
-    // Write the header fields in the order of `AT`, with zeros for those filled in later.
+    // Write the header fields in their on-disk order. The zeros are placeholders that `end` and
+    // `seal` fill in.
     out.u32(0).u32(0).u53(0).u53(0).u8(kindCode(name.kind)).u8(name.flags).u16(0);
     out.u32(name.group).u53(name.first).u32(name.term).u32(name.count);
     return out.u32(0).u32(0).u32(0).u32(0);
   }
 
-  /** Payload bytes of the frame that is open. */
+  /** The number of payload bytes written to the current frame so far. */
   get payloadBytes(): number {
     return this.#bytes.length - this.#start() - FRAME_HEADER_BYTES;
   }
 
-  /** Ends the frame. `count` replaces the one given to `begin`. */
+  /** Ends the current frame. If `count` is given, it replaces the entry count in the header. */
   end(count: number | null = null): void {
     const start = this.#start();
     const out = this.#bytes;
@@ -143,7 +144,7 @@ export class FrameWriter {
 
   #start(): number {
     const start = this.#starts.at(-1);
-    assert(start !== undefined, () => 'no frame was begun');
+    assert(start !== undefined, () => 'There is no current frame; call begin() first');
     return start;
   }
 }
@@ -152,7 +153,7 @@ function sealPayload(bytes: Uint8Array, view: DataView, start: number): void {
   const length = view.getUint32(start + AT.length, true);
   const from = start + FRAME_HEADER_BYTES;
   if (length >= SECTOR_BYTES) {
-    // The alignment padding is part of the sector, so it is masked with the payload.
+    // Mask the zero bytes that align the frame too, because they share a sector with the payload.
     const to = from + roundUp(length, 8);
     const mask = chooseMask(bytes, from, to);
     if (mask !== 0) {

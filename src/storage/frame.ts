@@ -12,7 +12,7 @@
  */
 import { checksum } from './crc.ts';
 
-/** The unit that a disk writes whole or not at all. */
+/** Size of a disk sector. A disk writes each sector either completely or not at all. */
 export const SECTOR_BYTES = 512;
 
 /** Size of a frame header. */
@@ -21,10 +21,10 @@ export const FRAME_HEADER_BYTES = 64;
 /** The magic number of a frame, `QLF1` in ASCII. On disk it is XORed with the segment's salt. */
 export const FRAME_MAGIC = 0x31464c51;
 
-/** Minimum payload size of a pad frame. None of its bytes is zero. */
+/** Minimum number of filler bytes in a pad frame. Filler bytes are never zero. */
 export const PAD_BYTES_MIN = 8;
 
-/** Payload bytes after which an Entries frame is closed and another one begun. */
+/** Target payload size of a frame of log entries. Entries that do not fit start a new frame. */
 export const FRAME_PAYLOAD_BYTES_GOAL: number = 1024 * 1024;
 
 /** The type of a frame. */
@@ -56,11 +56,14 @@ export function kindCode(kind: FrameKind): number {
   return KINDS.indexOf(kind) + 1;
 }
 
-/** Header flag: this is the last frame of its flush group. */
+/** Header flag: this is the last frame of its flush group (the frames covered by one sync). */
 export const FRAME_LAST = 1;
-/** The payload is XORed with the header's 16-bit mask. */
+/** Header flag: the payload is stored XORed with the 16-bit `mask` field of the header. */
 export const FRAME_MASKED = 2;
-/** Header flag: entries copied from an older segment. They only fill gaps and never overwrite. */
+/**
+ * Header flag: the frame's entries were copied from an older segment. Replay uses them only to fill
+ * gaps in the log, never to overwrite entries.
+ */
 export const FRAME_COPIED = 4;
 
 /** The group id used for frames that do not belong to any group. */
@@ -100,17 +103,20 @@ export interface Frame {
   readonly term: number;
   readonly count: number;
   readonly payloadCrc: number;
-  /** Header checksum of the frame before. */
+  /** The header checksum of the previous frame in the journal. */
   readonly chain: number;
   readonly crc: number;
 }
 
-/** The seed of a header's checksum: a frame moved to another offset or segment is not valid. */
+/**
+ * Returns the initial value for a frame header's checksum. It depends on the segment's salt and the
+ * frame's offset, so a frame that was written to the wrong place fails its checksum.
+ */
 export function headerSeed(salt: number, offset: number): number {
   return (salt ^ (offset / 8)) >>> 0;
 }
 
-/** Bytes a frame takes, header and alignment included. */
+/** Returns the size on disk of a frame with `length` payload bytes, with header and padding. */
 export function frameBytes(length: number): number {
   return FRAME_HEADER_BYTES + roundUp(length, 8);
 }
@@ -120,7 +126,7 @@ export function roundUp(value: number, unit: number): number {
   return Math.ceil(value / unit) * unit;
 }
 
-/** Reads the header at `offset` of a whole segment; null when there is no valid one. */
+/** Decodes the frame header at `offset` in a segment's bytes. Returns null if it is not valid. */
 export function readHeader(bytes: Uint8Array, offset: number, salt: number): Frame | null {
   if (offset + FRAME_HEADER_BYTES > bytes.length) return null;
   const header = bytes.subarray(offset, offset + FRAME_HEADER_BYTES);
@@ -155,14 +161,14 @@ export function storedPayload(bytes: Uint8Array, frame: Frame): Uint8Array {
   return bytes.subarray(from, from + frame.length);
 }
 
-/** A copy of the payload, as it was before it was masked. */
+/** Returns a copy of the frame's payload, with any XOR mask removed. */
 export function readPayload(bytes: Uint8Array, frame: Frame): Uint8Array {
   const payload = storedPayload(bytes, frame).slice();
   if ((frame.flags & FRAME_MASKED) !== 0) applyMask(payload, 0, payload.length, frame.mask);
   return payload;
 }
 
-/** XORs [from, to) with a repeated 16-bit mask; doing it twice undoes it. */
+/** XORs bytes [from, to) with a repeated 16-bit mask. Applying the mask again restores them. */
 export function applyMask(bytes: Uint8Array, from: number, to: number, mask: number): void {
   const low = mask & 255;
   const high = mask >>> 8;
@@ -172,10 +178,12 @@ export function applyMask(bytes: Uint8Array, from: number, to: number, mask: num
 }
 
 /**
- * Chooses an XOR mask that leaves no sector of the payload all zero. Returns 0 if none is needed.
- * `from` and `to` are multiples of eight, and `bytes` starts at a sector boundary. Each sector
- * rules out at most one of the 65,535 masks, so one is always available below 32 MiB. A larger
- * payload that rules out all masks stays unmasked.
+ * Chooses an XOR mask that leaves no sector of the payload [from, to) all zero. Returns 0 if no
+ * mask is needed. `from` and `to` are multiples of eight, and `bytes` starts at a sector boundary.
+ *
+ * A mask turns a sector into zeros only if the sector consists of that mask repeated. Each sector
+ * thus rules out at most one of the 65,535 masks, and a payload below 32 MiB always leaves one
+ * usable. If a larger payload rules out all masks, the result is 0 and it is stored unmasked.
  */
 export function chooseMask(bytes: Uint8Array, from: number, to: number): number {
   const firstSector = roundUp(from, SECTOR_BYTES);
@@ -201,7 +209,7 @@ export function isBlankSector(bytes: Uint8Array, offset: number): boolean {
 
 /** Whether [from, to) is all zero. */
 export function isBlank(bytes: Uint8Array, from: number, to: number): boolean {
-  // Compare four bytes at a time, because most of each segment is scanned at startup.
+  // Compare four bytes at a time for speed. At startup, this runs over most of each segment.
   const words = new DataView(bytes.buffer, bytes.byteOffset, to);
   let at = from;
   for (; at + 4 <= to; at += 4) if (words.getUint32(at, true) !== 0) return false;

@@ -12,7 +12,7 @@ const PAUSE_MS = 10;
 const truncate = promisify(fs.ftruncate);
 const close = promisify(fs.close);
 
-/** The end of the queue: files are freed one at a time. */
+/** Resolves when all queued files are freed. New files wait for it, to be freed one at a time. */
 let last: Promise<void> = Promise.resolve();
 
 /**

@@ -15,6 +15,7 @@ export function checkFreeSpace(disk: Disk, path: string, bytes: number): void {
   const free = disk.freeBytes(path);
   if (free - bytes >= RESERVE_BYTES) return;
   const needed = Math.ceil((bytes + RESERVE_BYTES) / MEBIBYTE);
-  const text = `${needed} MiB of free space needed, ${Math.floor(free / MEBIBYTE)} MiB available`;
+  const available = Math.floor(free / MEBIBYTE);
+  const text = `${needed} MiB of free disk space is needed, but only ${available} MiB is available`;
   throw new QuorliteError('disk-full', text);
 }

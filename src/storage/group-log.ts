@@ -6,7 +6,7 @@ export class GroupLog {
   readonly #entries = new Map<Index, Entry>();
   #last: Index;
 
-  /** `last` is the index of the last entry written before the first frame that is replayed. */
+  /** `last` is the log's last index at the point in the journal where replay begins. */
   constructor(last: Index) {
     this.#last = last;
   }

@@ -68,7 +68,7 @@ export class TestClock implements Clock {
   }
 }
 
-/** A disk whose background work is done when the clock is drained. */
+/** Creates an in-memory disk whose background syncs complete when the test calls `clock.drain`. */
 export function testDisk(clock: TestClock): MemoryDisk {
   const disk = new MemoryDisk({ later: (run) => clock.defer(run) });
   disk.makeDirectory('/data');
@@ -162,7 +162,7 @@ export class ModelGroup {
   }
 }
 
-/** Formats a group's term, mark and entries as text, for comparing groups. */
+/** Formats a group's term, vote, snapshot position and entries as a string, for comparisons. */
 export function describeGroup(group: {
   readonly hardState: HardState;
   readonly mark: SnapshotMark | null;

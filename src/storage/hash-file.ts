@@ -4,7 +4,7 @@ import type { Clock } from '../base/clock.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { DiskFile } from './disk.ts';
 
-/** Bytes hashed in one turn of the loop: about a millisecond. */
+/** Bytes to hash per event loop turn. Hashing this much takes about a millisecond. */
 const CHUNK_BYTES = 1024 * 1024;
 
 /** A flag that cancels asynchronous work. Cancelled work does not call its callback. */

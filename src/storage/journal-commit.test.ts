@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { entriesFrom, openTestJournal, TestClock, testDisk, writeOf } from './harness.suite.ts';
 
-/** Sectors of the torn write that reach the disk, from none to all. */
+/** The test lets 0 to this many sectors of an interrupted write reach the disk. */
 const SECTORS = 12;
 
 const OPTIONS = { spares: 0, segmentBytes: 65_536 };
@@ -34,13 +34,20 @@ test('a torn write does not mark the entries that it was replacing as committed'
     const right = (index: number): number => (index < 3 ? 1 : index < 7 ? 2 : 3);
     for (const { index, term } of found.entries) {
       const isRight = index > found.commit || term === right(index);
-      assert.ok(isRight, `${kept} sectors: (${term},${index}) is committed at ${found.commit}`);
+      assert.ok(
+        isRight,
+        `${kept} sectors kept: outdated entry ${index} of term ${term} is committed`,
+      );
     }
-    assert.equal(found.recovering, null, `${kept} sectors: nothing was acknowledged`);
+    assert.equal(
+      found.recovering,
+      null,
+      `${kept} sectors kept: a torn write caused recovering mode`,
+    );
   }
 });
 
-test('a group that lost frames resets its commit index to its snapshot mark', () => {
+test('a group that lost frames resets its commit index to the start of its log', () => {
   const clock = new TestClock();
   const disk = testDisk(clock);
   const { journal } = openTestJournal(disk, clock, OPTIONS);
@@ -57,7 +64,8 @@ test('a group that lost frames resets its commit index to its snapshot mark', ()
   }
   const segment = `/data/journal/${disk.list('/data/journal')[0] ?? ''}`;
   const bytes = disk.readAll(segment).slice();
-  // Find the frame by its first entry's fill byte, and overwrite it including its header.
+  // Locate the second write's frame by the byte that fills the data of entry 3 in term 2. Then
+  // overwrite the frame, including its header.
   const at = bytes.indexOf(3 + 2 * 7, 4096 + 1024);
   bytes.fill(0xa5, at - (at % 512), at + 4 * 700);
   disk.replace(segment, bytes);

@@ -28,13 +28,13 @@ import { type DiskFault, MemoryDisk } from './memory-disk.ts';
 const CYCLES = 30;
 const GROUPS = 3;
 
-/** A state in which a group may validly be recovered. */
+/** One of the states that recovery is allowed to return for a group. */
 interface State {
   readonly model: ModelGroup;
   acknowledged: boolean;
 }
 
-class Life {
+class CrashLoop {
   readonly #random: Sfc32;
   readonly #disk: MemoryDisk;
   readonly #segmentBytes: number;
@@ -42,9 +42,9 @@ class Life {
   readonly #sync: 'inline' | 'background';
   #clock = new TestClock();
   #states = new Map<GroupId, State[]>();
-  readonly #story: string[] = [];
-  /** Set by the fault that ends a process. */
-  #struck = false;
+  readonly #history: string[] = [];
+  /** True once an injected fault has stopped the simulated process. */
+  #faulted = false;
 
   constructor(seed: number) {
     this.#random = new Sfc32(seed, 2);
@@ -53,7 +53,7 @@ class Life {
     this.#segmentBytes = this.#pick([8192, 16_384, 65_536]);
     this.#spares = below(this.#random, 3);
     this.#sync = this.#pick(['inline', 'background']);
-    this.#tell(`${this.#segmentBytes} bytes, ${this.#spares} spares, ${this.#sync}`);
+    this.#record(`${this.#segmentBytes} bytes, ${this.#spares} spares, ${this.#sync}`);
   }
 
   run(): void {
@@ -62,7 +62,7 @@ class Life {
       const opened = this.#start();
       if (opened !== null) {
         this.#check(opened);
-        if (!this.#struck) this.#work(opened);
+        if (!this.#faulted) this.#work(opened);
       }
       this.#end();
     }
@@ -81,22 +81,22 @@ class Life {
         sync: this.#sync,
       });
     } catch (error) {
-      assert(this.#struck, `${String(error)}\n${this.#story.join('\n')}`);
+      assert(this.#faulted, `${String(error)}\n${this.#history.join('\n')}`);
       return null;
     }
   }
 
   #work(opened: Opened): void {
     if (this.#percent(80)) this.#schedule(below(this.#random, 80));
-    for (let step = 5 + below(this.#random, 30); step > 0 && !this.#struck; step--) {
+    for (let step = 5 + below(this.#random, 30); step > 0 && !this.#faulted; step--) {
       const dice = below(this.#random, 10);
       if (dice < 6) this.#write(opened, this.#percent(70) ? 0 : below(this.#random, GROUPS));
       else if (dice < 8) opened.journal.flush();
       else if (dice < 9) this.#clock.drain();
       else this.#clock.advance(below(this.#random, 40));
     }
-    if (!this.#struck && this.#percent(20)) opened.journal.close();
-    if (!this.#struck) assert.deepEqual(opened.fatal, [], this.#story.join('\n'));
+    if (!this.#faulted && this.#percent(20)) opened.journal.close();
+    if (!this.#faulted) assert.deepEqual(opened.fatal, [], this.#history.join('\n'));
   }
 
   /** Schedules a random fatal fault after `calls` more disk calls. */
@@ -104,11 +104,11 @@ class Life {
     const at = this.#disk.calls + calls;
     const fault = this.#pick<'killed' | 'disk' | 'short'>(['killed', 'killed', 'disk', 'short']);
     this.#disk.fault = ({ operation, path, number }): DiskFault | null => {
-      if (this.#struck) return 'killed';
+      if (this.#faulted) return 'killed';
       if (number < at || operation === 'read' || operation === 'list') return null;
       if (fault === 'short' && operation !== 'write') return null;
-      this.#struck = true;
-      this.#tell(`${fault} at ${operation} ${path}`);
+      this.#faulted = true;
+      this.#record(`${fault} at ${operation} ${path}`);
       return fault === 'short' ? { wroteBytes: below(this.#random, 4096) } : fault;
     };
   }
@@ -116,8 +116,8 @@ class Life {
   #end(): void {
     const power = this.#percent(50);
     this.#disk.fault = null;
-    this.#struck = false;
-    this.#tell(power ? 'power loss' : 'end of the process');
+    this.#faulted = false;
+    this.#record(power ? 'power loss' : 'end of the process');
     if (!power) {
       this.#disk.kill();
       return;
@@ -131,7 +131,8 @@ class Life {
     const before = states.at(-1)?.model ?? new ModelGroup();
     const committed = states.findLast(({ acknowledged }) => acknowledged)?.model.last ?? 0;
     const write = this.#someWrite(before, Math.min(committed, before.last));
-    // Each part is written as separate frames, and a crash may leave any prefix of them.
+    // The journal stores these parts of a write in separate frames, and a crash may keep only the
+    // first few. The state after each part is therefore a valid recovery result.
     const parts: Write[] = [
       writeOf({ hardState: write.hardState }),
       writeOf({ installed: write.installed }),
@@ -146,7 +147,7 @@ class Life {
     }
     const last = states.at(-1);
     opened.journal.append(group, write, () => {
-      assert(!this.#struck, 'a write was acknowledged after the fatal fault');
+      assert(!this.#faulted, 'a write was acknowledged after the fatal fault');
       if (last !== undefined) last.acknowledged = true;
       if (this.#percent(20)) this.#write(opened, group);
     });
@@ -181,22 +182,23 @@ class Life {
   }
 
   #check({ groups, report, fatal }: Opened): void {
-    const story = (): string =>
-      [...this.#story.slice(-12), JSON.stringify(report, null, 1)].join('\n');
-    if (!this.#struck) assert.deepEqual(fatal, [], story());
-    assert.equal(report.unknownGroups, null, story());
-    for (const { verdict } of report.findings) assert.match(verdict, /^(torn|harmless)$/, story());
+    const history = (): string =>
+      [...this.#history.slice(-12), JSON.stringify(report, null, 1)].join('\n');
+    if (!this.#faulted) assert.deepEqual(fatal, [], history());
+    assert.equal(report.unknownGroups, null, history());
+    for (const { verdict } of report.findings)
+      assert.match(verdict, /^(torn|harmless)$/, history());
     const next = new Map<GroupId, State[]>();
     for (const [group, states] of this.#states) {
       const found = groups.get(group);
-      assert.equal(found?.recovering ?? null, null, story());
+      assert.equal(found?.recovering ?? null, null, history());
       const text = describeGroup(found ?? new ModelGroup());
       const acknowledged = states.findLastIndex((state) => state.acknowledged);
       const match = states.findIndex(
         ({ model }, at) => at >= acknowledged && describeGroup(model) === text,
       );
       const model = states[match]?.model;
-      assert(model !== undefined, `group ${group} was recovered as\n${text}\n${story()}`);
+      assert(model !== undefined, `group ${group} was recovered as\n${text}\n${history()}`);
       // Recovered state must be durable, so it must also survive the next restart.
       next.set(group, [{ model, acknowledged: true }]);
     }
@@ -211,8 +213,8 @@ class Life {
     return states;
   }
 
-  #tell(what: string): void {
-    this.#story.push(what);
+  #record(what: string): void {
+    this.#history.push(what);
   }
 
   #percent(percent: number): boolean {
@@ -225,10 +227,10 @@ class Life {
 }
 
 test('Journal keeps acknowledged writes after a crash at any disk call', () => {
-  // CRASH_LOOPS=2000 takes a minute.
+  // Set CRASH_LOOPS for a longer test. 2000 runs take about a minute.
   const numRuns = Number(process.env['CRASH_LOOPS'] ?? 60);
   fc.assert(
-    fc.property(fc.integer({ min: 0, max: 0x7fffffff }), (seed) => new Life(seed).run()),
+    fc.property(fc.integer({ min: 0, max: 0x7fffffff }), (seed) => new CrashLoop(seed).run()),
     { numRuns },
   );
 });

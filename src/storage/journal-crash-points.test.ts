@@ -1,8 +1,10 @@
 /**
- * Runs a short workload and interrupts it at each disk call in turn, by a killed process and by a
- * power loss. With few unsynced changes, every subset of them is lost. Otherwise the test loses
- * each one, all but one, each prefix and each suffix. A crash must never lose an acknowledged
- * write, prevent startup, or cause recovering mode.
+ * Runs a short workload and interrupts it at each disk call in turn, both by killing the process
+ * and by a power loss. A crash must never lose an acknowledged write, prevent startup, or cause
+ * recovering mode.
+ *
+ * A power loss can drop any of the unsynced changes. If there are few, the test tries dropping
+ * every subset. Otherwise it drops each single change, all but one, each prefix and each suffix.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -28,24 +30,28 @@ const OPTIONS = [
   { spares: 1, sync: 'background' },
 ] as const;
 
-/** The state acknowledged before the crash, and unacknowledged state that may also survive. */
-interface Told {
+/** The states that the group went through before the crash. */
+interface History {
+  /** The initial state, followed by the state after each write. */
   readonly models: ModelGroup[];
+  /**
+   * The index in `models` of the last acknowledged state. Recovery must not return an older one.
+   */
   acknowledged: number;
 }
 
 /** The workload: opens, writes, switches and deletes segments, compacts, idles and reopens. */
-function live(
+function runWorkload(
   { disk, clock }: { readonly disk: MemoryDisk; readonly clock: TestClock },
-  told: Told,
+  history: History,
   options: (typeof OPTIONS)[number],
 ): void {
   let { journal } = openTestJournal(disk, clock, options);
   const write = (parts: Parameters<typeof writeOf>[0]): void => {
-    const model = (told.models.at(-1) ?? new ModelGroup()).copy();
+    const model = (history.models.at(-1) ?? new ModelGroup()).copy();
     model.apply(writeOf(parts));
-    const at = told.models.push(model) - 1;
-    journal.append(1, writeOf(parts), () => (told.acknowledged = at));
+    const at = history.models.push(model) - 1;
+    journal.append(1, writeOf(parts), () => (history.acknowledged = at));
     journal.flush();
     clock.drain();
   };
@@ -68,7 +74,7 @@ function live(
 function dieAt(
   end: number,
   options: (typeof OPTIONS)[number],
-): { readonly disk: MemoryDisk; readonly told: Told } | null {
+): { readonly disk: MemoryDisk; readonly history: History } | null {
   const clock = new TestClock();
   const disk = testDisk(clock);
   let died = false;
@@ -76,15 +82,15 @@ function dieAt(
     died ||= number >= end && operation !== 'read' && operation !== 'list';
     return died ? 'killed' : null;
   };
-  const told: Told = { models: [new ModelGroup()], acknowledged: 0 };
+  const history: History = { models: [new ModelGroup()], acknowledged: 0 };
   try {
-    live({ disk, clock }, told, options);
+    runWorkload({ disk, clock }, history, options);
   } catch (error) {
     // Opening the journal throws if a disk call fails.
     assert.match(String(error), /the process died/);
   }
   disk.fault = null;
-  return died ? { disk, told } : null;
+  return died ? { disk, history } : null;
 }
 
 /** Returns the loss patterns to test for `count` unsynced changes. */
@@ -101,7 +107,10 @@ function losses(count: number): ((at: number) => boolean)[] {
   return [...all.flat(), () => false];
 }
 
-/** Numbers the unsynced changes. Changes to a temporary file count as one. */
+/**
+ * Returns a function that assigns a number to each unsynced change. All sectors of a temporary file
+ * share one number, which keeps the count of test cases small.
+ */
 function numbered(): (what: Volatile) => number {
   const known = new Map<string, number>();
   return (what) => {
@@ -113,7 +122,7 @@ function numbered(): (what: Volatile) => number {
   };
 }
 
-function check(disk: MemoryDisk, told: Told, what: string): void {
+function check(disk: MemoryDisk, history: History, what: string): void {
   const texts = [1, 2].map((start) => {
     let opened: Opened;
     try {
@@ -129,25 +138,25 @@ function check(disk: MemoryDisk, told: Told, what: string): void {
     return describeGroup(found ?? new ModelGroup());
   });
   assert.equal(texts[0], texts[1], `${what}: the second start recovered a different state`);
-  const allowed = told.models.slice(told.acknowledged).map((model) => describeGroup(model));
+  const allowed = history.models.slice(history.acknowledged).map((model) => describeGroup(model));
   assert(allowed.includes(texts[0] ?? ''), `${what} was recovered as\n${texts[0]}`);
 }
 
 for (const options of OPTIONS) {
   const name = `${options.spares} spares, ${options.sync}`;
   test(`L1, L5: a crash at any disk call loses no acknowledged write: ${name}`, () => {
-    let deaths = 0;
+    let crashes = 0;
     for (let end = 0; ; end++) {
-      const death = dieAt(end, options);
-      if (death === null) break;
+      const crashed = dieAt(end, options);
+      if (crashed === null) break;
       const number = numbered();
       let count = 0;
-      const { disk, told } = death;
+      const { disk, history } = crashed;
       disk.crash((asked) => {
         count = Math.max(count, number(asked) + 1);
         return false;
       });
-      check(disk, told, `call ${end}, nothing lost`);
+      check(disk, history, `call ${end}, nothing lost`);
       for (const [pattern, lost] of losses(count).entries()) {
         const again = dieAt(end, options);
         if (again === null) break;
@@ -155,15 +164,15 @@ for (const options of OPTIONS) {
         again.disk.crash((asked) => lost(numberAgain(asked)));
         check(
           again.disk,
-          again.told,
+          again.history,
           `call ${end}, pattern ${pattern} of ${count} unsynced changes`,
         );
-        deaths++;
+        crashes++;
       }
       const killed = dieAt(end, options);
       killed?.disk.kill();
-      if (killed !== null) check(killed.disk, killed.told, `call ${end}, process killed`);
+      if (killed !== null) check(killed.disk, killed.history, `call ${end}, process killed`);
     }
-    assert(deaths > 300, `only ${deaths} crashes were tested`);
+    assert(crashes > 300, `only ${crashes} crashes were tested`);
   });
 }

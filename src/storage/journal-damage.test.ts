@@ -48,7 +48,7 @@ function smallJournal(close: boolean): { readonly disk: MemoryDisk; readonly mod
   return { disk, models };
 }
 
-/** Opens the journal on a copy of the disk. Returns null if the journal refuses to open. */
+/** Opens the journal on `disk`. Returns null if opening fails with a QuorliteError. */
 function reopen(disk: MemoryDisk): Opened | null {
   try {
     return openTestJournal(disk, new TestClock(), { spares: 0 });
@@ -67,13 +67,19 @@ function assertNothingSilentlyLost(opened: Opened, models: Models, what: string)
       assert.notEqual(opened.report.unknownGroups, null, `${what}: group ${group} is gone`);
       continue;
     }
-    assert(found.hardState.term >= model.hardState.term, `${what}: term of group ${group}`);
+    assert(
+      found.hardState.term >= model.hardState.term,
+      `${what}: the term of group ${group} went backwards`,
+    );
     if (found.recovering !== null) continue;
     assert.equal(describeGroup(found), describeGroup(model), `${what}: group ${group}`);
   }
 }
 
-/** Like `assertNothingSilentlyLost`, but allows extra entries from the next flush group. */
+/**
+ * Asserts that each group either has all entries in `models` or is marked as recovering. A group
+ * may also have later entries.
+ */
 function assertNoneMissing(opened: Opened, models: Models, what: string): void {
   for (const [group, model] of models) {
     const found = opened.groups.get(group);
@@ -81,7 +87,10 @@ function assertNoneMissing(opened: Opened, models: Models, what: string): void {
       assert.notEqual(opened.report.unknownGroups, null, `${what}: group ${group} is gone`);
       continue;
     }
-    assert(found.hardState.term >= model.hardState.term, `${what}: term of group ${group}`);
+    assert(
+      found.hardState.term >= model.hardState.term,
+      `${what}: the term of group ${group} went backwards`,
+    );
     if (found.recovering !== null) continue;
     const { last } = model;
     const entries = found.entries.filter(({ index }) => index <= last);
@@ -119,12 +128,15 @@ test('Journal.open() restores all acknowledged writes', () => {
 /** Size of a segment after its header, including unused space. */
 const FRAME_BYTES = SEGMENT_BYTES_MIN - SEGMENT_HEADER_BYTES;
 
-/** A journal of two segments and meta, small enough to damage every byte of it in turn. */
+/** A journal of two segments and a meta file, small enough to damage each byte in turn. */
 interface TinyJournal {
   readonly disk: MemoryDisk;
-  /** Everything that was acknowledged. */
+  /** The state of each group after all acknowledged writes. */
   readonly models: Models;
-  /** The state without the last flush group, which is not provably durable after a kill. */
+  /**
+   * The state that recovery can prove was durable. After a kill this excludes the last flush,
+   * because no later frame records that it was synced.
+   */
   readonly proven: Models;
 }
 
@@ -172,7 +184,7 @@ for (const close of [true, false]) {
     let opens = 0;
     for (const { path, bytes } of filesOf(disk)) {
       for (let at = 0; at < bytes.length; at++) {
-        if (isAlike(path, bytes, at)) continue;
+        if (canSkip(path, bytes, at)) continue;
         const copy = disk.fork();
         copy.flip(path, at, 1 << (at % 8));
         const opened = reopen(copy);
@@ -185,7 +197,7 @@ for (const close of [true, false]) {
         assertNothingSilentlyLost(opened, models, `${path} byte ${at}`);
       }
     }
-    assert(opens > 2 * FRAME_BYTES, `${opens} starts`);
+    assert(opens > 2 * FRAME_BYTES, `only ${opens} damaged journals were tested`);
     const seen = [...verdicts].sort();
     assert.deepEqual(seen, ['ambiguous', 'corrupt', 'harmless', 'refuse', 'torn']);
   });
@@ -204,11 +216,11 @@ for (const close of [true, false]) {
 
   // After a kill, a zeroed last flush group is indistinguishable from a crash before its sync. The
   // loss of any earlier flush group must be detected.
-  test(`L2: a zeroed end of a ${state} journal hides at most the last flush`, () => {
+  test(`L2: zeroing the end of a ${state} journal silently loses at most one flush`, () => {
     const { disk, proven } = tinyJournal(close);
     for (const { path, bytes } of filesOf(disk)) {
       for (let at = 0; at < usedBytes(bytes); at++) {
-        // Zeroing from here would produce the same file as a neighbouring offset.
+        // This byte is already zero, so starting at the next offset produces the same file.
         if (bytes[at] === 0) continue;
         const copy = disk.fork();
         copy.replace(path, bytes.slice().fill(0, at));
@@ -220,10 +232,10 @@ for (const close of [true, false]) {
 }
 
 /**
- * Whether to skip a byte of a segment header or meta slot. The next two tests check each of these
- * bytes against the decoder, so full recovery runs for only one in 97.
+ * Whether the slow recovery test can skip damaging this byte. It tries only every 97th byte of
+ * segment headers and meta slots, because the next two tests check all of them with the decoders.
  */
-function isAlike(path: string, bytes: Uint8Array, at: number): boolean {
+function canSkip(path: string, bytes: Uint8Array, at: number): boolean {
   if (at % 97 === 0) return false;
   return bytes.length === 2 * META_SLOT_BYTES && path === '/data/meta'
     ? true
@@ -271,7 +283,7 @@ test('L2: a missing segment or meta file never loses data silently', () => {
   }
 });
 
-test('L2: damage is still known after another restart', () => {
+test('L2: a damaged group stays in recovering mode after a second restart', () => {
   const { disk, models } = smallJournal(false);
   for (const { path, bytes } of filesOf(disk)) {
     for (let at = SEGMENT_HEADER_BYTES + 3; at < usedBytes(bytes); at += 61) {

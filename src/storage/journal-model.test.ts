@@ -20,14 +20,19 @@ import { MemoryDisk } from './memory-disk.ts';
 
 type States = Map<GroupId, { model: ModelGroup; acknowledged: boolean }[]>;
 
-/** A journal under random writes, and the valid recovery states of each group. */
+/**
+ * Applies random writes and restarts to a journal, and checks the recovered state of each group.
+ */
 class Run {
   readonly #random: Sfc32;
   /** Replaced at each restart, so that callbacks of the crashed process never run. */
   #clock = new TestClock();
   readonly #disk: MemoryDisk;
   readonly #sync: 'inline' | 'background';
-  /** By group: the state after each write since the last start. Each write is one frame. */
+  /**
+   * For each group, its state after each write since the last restart. Each write is a single
+   * frame, so recovery must return one of these states.
+   */
   #states: States = new Map();
   #opened: Opened;
   readonly #history: string[] = [];
@@ -113,9 +118,9 @@ class Run {
 
   #check(): void {
     const { groups, report, fatal } = this.#opened;
-    const story = (): string =>
+    const history = (): string =>
       [...this.#history.slice(-12), JSON.stringify(report, null, 1)].join('\n');
-    assert.deepEqual(fatal, [], story());
+    assert.deepEqual(fatal, [], history());
     const next: States = new Map();
     for (const [group, states] of this.#states) {
       const found = groups.get(group);
@@ -124,8 +129,8 @@ class Run {
       const match = states.findIndex(
         ({ model }, at) => at >= acknowledged && describeGroup(model) === text,
       );
-      assert(match >= 0, `group ${group} was recovered as\n${text}\n${story()}`);
-      assert.equal(found?.recovering ?? null, null, story());
+      assert(match >= 0, `group ${group} was recovered as\n${text}\n${history()}`);
+      assert.equal(found?.recovering ?? null, null, history());
       const model = new ModelGroup();
       model.hardState = found?.hardState ?? model.hardState;
       model.mark = found?.mark ?? null;

@@ -10,7 +10,10 @@ export interface JournalOptions {
   readonly clock: Clock;
   /** The directory for segment files. It is created if it does not exist. */
   readonly directory: string;
-  /** The file `meta`, outside `directory`. */
+  /**
+   * Path of the meta file, which holds a copy of the terms and votes. It must be outside
+   * `directory`.
+   */
   readonly metaPath: string;
   readonly identity: Identity;
   /** Size of a segment file. Must be a multiple of 4096 and at least 8192. */
@@ -23,8 +26,8 @@ export interface JournalOptions {
   /** Called once if a write or sync fails. The node must then stop. */
   readonly onFatal: (error: QuorliteError) => void;
   /**
-   * Called with true when the disk is too full for a spare segment, and with false when space is
-   * available again. The node should reject proposals in between.
+   * Called with true when the disk is too full to preallocate a segment, and with false when space
+   * is available again. The node should reject new writes while space is low.
    */
   readonly onSpace: (low: boolean) => void;
 }
@@ -37,16 +40,17 @@ export const JOURNAL_DEFAULTS: Pick<
   segmentBytes: 16 * 1024 * 1024,
   spares: 2,
   sync: 'adaptive',
-  // A background sync adds a few tenths of a millisecond on a busy machine. With 64 clients, inline
-  // syncs gave 1.2 times the throughput at 0.2 ms per sync; at 1 ms, background was faster.
+  // On a busy machine, handing a sync to a background thread adds a few tenths of a millisecond, so
+  // fast syncs are better done inline. Measured with 64 clients: when a sync took 0.2 ms, inline
+  // syncs gave 1.2 times the throughput. When it took 1 ms, background syncs were faster.
   syncInlineMaxMs: 0.5,
-  // A tenth of the heartbeat interval. Blocking the event loop for this long is harmless.
+  // This is a tenth of the heartbeat interval, so blocking the event loop this long is harmless.
   syncInlineWorstMs: 10,
 };
 
 /** The journal's current state and statistics. */
 export interface JournalStatus {
-  /** Number of the segment that is written to. */
+  /** Sequence number of the segment that is currently being written. */
   readonly segment: number;
   readonly segments: number;
   readonly spares: number;

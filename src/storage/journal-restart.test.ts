@@ -19,11 +19,14 @@ import { decodeSlot, META_SLOT_BYTES } from './meta.ts';
 const HARD_STATE: HardState = { term: 1, vote: 'a' };
 const SEGMENT_1 = '/data/journal/0000000000000001.seg';
 
-/** Kills the process at the first call that matches. The result reports whether it happened. */
-function killAt(disk: MemoryDisk, strikes: (call: DiskCall) => boolean): () => boolean {
+/**
+ * Simulates killing the process at the first disk call that `matches` accepts. Returns a function
+ * that tells whether the kill has happened.
+ */
+function killAt(disk: MemoryDisk, matches: (call: DiskCall) => boolean): () => boolean {
   let dead = false;
   disk.fault = (call) => {
-    dead ||= strikes(call);
+    dead ||= matches(call);
     return dead ? 'killed' : null;
   };
   return () => dead;
@@ -52,7 +55,7 @@ function assertThree(disk: MemoryDisk): void {
   assert.equal(found.entries.length, 3);
 }
 
-test('Journal.open() makes the name of a spare durable before it writes to it', () => {
+test('Journal.open() syncs the directory entry of a spare segment before using it', () => {
   const clock = new TestClock();
   const disk = testDisk(clock);
   openTestJournal(disk, clock);
@@ -66,7 +69,7 @@ test('Journal.open() makes the name of a spare durable before it writes to it', 
   assertThree(disk);
 });
 
-test('Journal.open() makes the name of meta durable before it acknowledges anything', () => {
+test('Journal.open() syncs the directory entry of the meta file before any write', () => {
   const clock = new TestClock();
   const disk = testDisk(clock);
   const killed = killAt(disk, ({ operation }) => operation === 'sync-directory');
@@ -78,7 +81,7 @@ test('Journal.open() makes the name of meta durable before it acknowledges anyth
   assertThree(disk);
 });
 
-/** Version of the newest copy of meta that can be read. */
+/** Returns the version of the newest valid slot in the meta file. */
 function newestMeta(disk: MemoryDisk): number {
   const bytes = disk.readAll('/data/meta');
   const versions = [0, META_SLOT_BYTES].map((at) => {
@@ -89,7 +92,7 @@ function newestMeta(disk: MemoryDisk): number {
 }
 
 for (const fault of ['killed', 'disk'] as const) {
-  test(`L10: a startup crash with an unsynced meta slot never tears both, ${fault}`, () => {
+  test(`L10: a crash during startup never damages both meta file slots, ${fault}`, () => {
     for (let nth = 0; nth < 20; nth++) {
       const clock = new TestClock();
       const disk = testDisk(clock);
@@ -121,7 +124,7 @@ for (const fault of ['killed', 'disk'] as const) {
   });
 }
 
-test('a segment with a torn end is copied forward like any other', () => {
+test('a segment that ends in a torn write is deleted once its entries are copied', () => {
   const clock = new TestClock();
   const disk = testDisk(clock);
   const first = openTestJournal(disk, clock);
@@ -155,7 +158,10 @@ test('a segment with a torn end is copied forward like any other', () => {
   assert.equal(found && describeGroup(found), describeGroup(model));
 });
 
-/** A journal with a flush group that was acknowledged, and where it ends. */
+/**
+ * Builds a journal with one acknowledged write. Returns the disk, the offset at which the written
+ * data ends, and a description of the expected group state.
+ */
 function oneGroup(entryBytes: number): {
   readonly disk: MemoryDisk;
   readonly end: number;
@@ -211,9 +217,10 @@ test('L1: a short write never causes recovering mode, even after further restart
   assert.deepEqual([...verdicts].sort(), ['harmless', 'torn']);
 });
 
-// The filler at the end of the group has 208 bytes, 8 (the fewest) and 512 (the most).
+// These entry sizes make the write end with 208, 8 (the minimum) and 512 (the maximum) bytes of
+// padding.
 for (const entryBytes of [100, 300, 308]) {
-  test(`L2: corruption of the last flush is not mistaken for a tear, ${entryBytes} bytes`, () => {
+  test(`L2: a corrupt last flush is not mistaken for a torn write, ${entryBytes} bytes`, () => {
     clearEverywhere(entryBytes);
   });
 }

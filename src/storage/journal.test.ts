@@ -17,7 +17,7 @@ import { encodeSlot, META_SLOT_BYTES } from './meta.ts';
 const HARD_STATE = { term: 1, vote: 'a' };
 
 /** Fails the n-th call of an operation and counts the calls after it. */
-function strikeNth(
+function failNth(
   disk: MemoryDisk,
   operation: DiskCall['operation'],
   nth: number,
@@ -145,7 +145,7 @@ test('an entry full of zeros is masked and restored', () => {
   assert.deepEqual(found?.entries[0]?.data, data);
 });
 
-test('close() and open() again and again changes nothing and takes no more segments', () => {
+test('repeated close() and open() keeps the data and does not accumulate segments', () => {
   const clock = new TestClock();
   const disk = testDisk(clock);
   const first = openTestJournal(disk, clock);
@@ -181,7 +181,7 @@ test('compaction deletes whole segments, oldest first', () => {
   assert(before > 4 && segments <= 2, `${before} segments, then ${segments}`);
 });
 
-test('a closed journal removes nothing more: the directory may be in use again', () => {
+test('a closed journal stops deleting segments, because another may be using them', () => {
   const clock = new TestClock();
   const disk = testDisk(clock);
   const first = openTestJournal(disk, clock);
@@ -195,7 +195,7 @@ test('a closed journal removes nothing more: the directory may be in use again',
   }
   write({ compacted: markAt(23) });
   first.journal.close();
-  // The first process lives on while a second one starts.
+  // Let the closed journal's pending callbacks run while a second journal opens the directory.
   disk.fault = ({ operation, path }) => {
     if (operation === 'read' && path.endsWith('.seg')) clock.drain();
     return null;
@@ -205,7 +205,7 @@ test('a closed journal removes nothing more: the directory may be in use again',
   assert.equal(second.groups.get(1)?.mark?.index, 23);
 });
 
-test('a slow group is copied forward instead of pinning every segment', () => {
+test('the entries of an idle group are copied so that old segments can be deleted', () => {
   const clock = new TestClock();
   const disk = testDisk(clock);
   const { journal } = openTestJournal(disk, clock);
@@ -252,12 +252,12 @@ test('forget() and healed() persist across restarts', () => {
 });
 
 for (const sync of ['inline', 'background'] as const) {
-  test(`L3: a failed sync is fatal once, acknowledges nothing, is not repeated, ${sync}`, () => {
+  test(`L3: a failed sync stops the journal, with no retry or acknowledgement, ${sync}`, () => {
     const clock = new TestClock();
     const disk = testDisk(clock);
     const { journal, fatal } = openTestJournal(disk, clock, { sync, segmentBytes: 65536 });
     clock.drain();
-    const seen = strikeNth(disk, 'sync', 1);
+    const seen = failNth(disk, 'sync', 1);
     const fail = (): void => assert.fail('acknowledged');
     journal.append(1, writeOf({ entries: entriesFrom(1, 1) }), fail);
     journal.flush();
@@ -283,7 +283,7 @@ test('L3: a failed write, sync or rename either stops the journal or leaves it i
       const disk = testDisk(clock);
       const { journal, fatal } = openTestJournal(disk, clock);
       clock.drain();
-      strikeNth(disk, operation, nth);
+      failNth(disk, operation, nth);
       const acknowledged = new ModelGroup();
       for (let at = 0; at < 12; at++) {
         const compacted = at % 4 === 3 ? markAt(at * 2) : null;
@@ -413,7 +413,7 @@ test('L8, L9: a flush group copied to another offset or segment is invalid', () 
   assert.equal(opened.groups.get(1)?.entries.length, 3);
 });
 
-test('L10: one damaged meta slot is tolerated; two, or a newer format, are rejected', () => {
+test('L10: open() tolerates one damaged meta slot, but not two or a missing meta file', () => {
   const clock = new TestClock();
   const disk = testDisk(clock);
   const { journal } = openTestJournal(disk, clock);
@@ -442,7 +442,7 @@ test('L10: one damaged meta slot is tolerated; two, or a newer format, are rejec
   });
 });
 
-test('L11: an older journal under a newer meta, and files of another node, are noticed', () => {
+test('L11: open() detects a journal older than its meta file, and files of another node', () => {
   const clock = new TestClock();
   const disk = testDisk(clock);
   const { journal } = openTestJournal(disk, clock);
@@ -475,7 +475,7 @@ test('L11: an older journal under a newer meta, and files of another node, are n
   assert.equal(slot.bytes.length, META_SLOT_BYTES);
 });
 
-test('S5: a crash at any call of a compaction leaves log and mark consistent', () => {
+test('S5: a crash at any disk call during compaction loses no acknowledged entry', () => {
   for (let nth = 1; nth < 60; nth++) {
     const clock = new TestClock();
     const disk = testDisk(clock);
@@ -504,6 +504,6 @@ test('S5: a crash at any call of a compaction leaves log and mark consistent', (
     const found = openTestJournal(disk, new TestClock()).groups.get(1);
     assert.equal(found?.recovering ?? null, null, `call ${nth}`);
     const last = found?.entries.at(-1)?.index ?? found?.mark?.index ?? 0;
-    assert(last >= acknowledged, `call ${nth}: ${last} of ${acknowledged}`);
+    assert(last >= acknowledged, `call ${nth}: only ${last} of ${acknowledged} entries survived`);
   }
 });

@@ -30,7 +30,7 @@ import { type Identity, type OpenSegment, SEGMENT_HEADER_BYTES } from './segment
 import type { Spares } from './spares.ts';
 import { SyncPolicy } from './sync-policy.ts';
 
-/** The batch size that `status` assumes when it reports the sync mode under load. */
+/** The entry count of a typical batch under load. `status` reports the sync mode for this size. */
 const MANY_ENTRIES = 64;
 
 /** Idle time after which the journal writes a frame that marks all earlier frames as durable. */
@@ -46,7 +46,7 @@ interface Flush {
   entries: number;
 }
 
-/** The journal of a node. Not reentrant from `onFatal`; `done` callbacks may append and flush. */
+/** A node's journal. `done` callbacks may append and flush, but `onFatal` must not call it. */
 export class Journal {
   /** Durations of both inline and background syncs. */
   readonly syncs: Histogram = new Histogram();
@@ -57,14 +57,14 @@ export class Journal {
   readonly #retirement: Retirement;
   readonly #policy: SyncPolicy;
   readonly #writer = new FrameWriter();
-  /** Encodes checkpoints and durable marks, separately from the frames that `append` collects. */
+  /** Encodes the journal's own bookkeeping frames, separately from the frames of `append`. */
   readonly #ownWriter = new FrameWriter();
 
   #identity: Identity;
   #active: OpenSegment;
-  /** Where the next flush group goes in the active segment. */
+  /** The byte offset in the active segment at which the next frames will be written. */
   #tail: number;
-  /** First byte that was written and not synced, or null. */
+  /** Offset of the first unsynced byte in the active segment, or null if all of it is synced. */
   #unsyncedFrom: number | null = null;
   #lastSeq: number;
   #durableSeq: number;
@@ -72,11 +72,11 @@ export class Journal {
 
   #pending: Flush = { changes: [], dones: [], entries: 0 };
   #state: 'open' | 'failed' | 'closed' = 'open';
-  /** A sync is under way, or `done` callbacks are being called. */
+  /** True while a sync is in progress or `done` callbacks are running. */
   #busy = false;
-  #wanted = false;
+  #flushWanted = false;
   #closing = false;
-  /** Set after a compaction or a segment switch: check whether old segments can be deleted. */
+  /** Whether to look for deletable segments. Set after a compaction or a segment switch. */
   #collect = true;
   #metaStale = false;
 
@@ -127,7 +127,7 @@ export class Journal {
     for (const error of failures) journal.#fail(error);
     journal.#spares.refill();
     journal.#collectSegments(true);
-    if (journal.#wanted) journal.#run();
+    if (journal.#flushWanted) journal.#run();
     return { journal, groups: opened.groups, report: opened.report };
   }
 
@@ -163,7 +163,7 @@ export class Journal {
    * afterwards. A call from a `done` callback only schedules another flush.
    */
   flush(): void {
-    this.#wanted = true;
+    this.#flushWanted = true;
     if (!this.#busy) this.#run();
   }
 
@@ -190,8 +190,8 @@ export class Journal {
   }
 
   /**
-   * Flushes, writes a durable mark, and closes the files. If a sync is in progress, it only closes
-   * the files, and pending writes are never acknowledged.
+   * Flushes pending writes, records that they are durable, and closes the files. If a sync is in
+   * progress, it only closes the files, and pending writes are never acknowledged.
    */
   close(): void {
     if (this.#state === 'open' && !this.#busy) this.#finish();
@@ -213,21 +213,21 @@ export class Journal {
 
   #run(): void {
     this.#busy = true;
-    while (this.#wanted && this.#state === 'open') {
-      this.#wanted = false;
+    while (this.#flushWanted && this.#state === 'open') {
+      this.#flushWanted = false;
       if (!this.#flushOnce()) return;
     }
     this.#busy = false;
   }
 
-  /** Flushes one batch. Returns false if it started a background sync, which resumes `#run`. */
+  /** Flushes one batch. Returns false if the caller must wait for a background sync to finish. */
   #flushOnce(): boolean {
     const flush = this.#pending;
     if (flush.dones.length === 0 && this.#writer.frames === 0) return true;
     this.#pending = { changes: [], dones: [], entries: 0 };
     if (this.#writer.frames === 0) {
-      // The batch only updates commit indexes, which need no write. Earlier batches are durable.
-      this.#enter(flush);
+      // The batch only updates commit indexes, which need not be durable, so skip the disk.
+      this.#applyChanges(flush);
       this.#acknowledge(flush);
       return true;
     }
@@ -283,7 +283,7 @@ export class Journal {
 
   /** Starts the next segment with a checkpoint, which is synced together with the next frames. */
   #roll(bytes: number): void {
-    this.#settleMark();
+    this.#syncDurableMark();
     const checkpoint = {
       previousEnd: this.#lastSeq,
       previousSegment: this.#active.seq,
@@ -304,8 +304,8 @@ export class Journal {
     this.#metaStale = true;
   }
 
-  /** Syncs a durable mark that was written while idle, before its segment is closed. */
-  #settleMark(): void {
+  /** Syncs the frame that `#markDurable` may have left unsynced. Call before closing a segment. */
+  #syncDurableMark(): void {
     if (this.#unsyncedFrom === null) return;
     this.#active.file.sync();
     this.#unsyncedFrom = null;
@@ -335,8 +335,8 @@ export class Journal {
     });
   }
 
-  #synced(ms: number, onThread: boolean): void {
-    this.#policy.record(ms, onThread);
+  #synced(ms: number, wasInline: boolean): void {
+    this.#policy.record(ms, wasInline);
     this.syncs.observe(ms);
   }
 
@@ -356,7 +356,7 @@ export class Journal {
   #resume(flush: Flush): void {
     this.#acknowledge(flush);
     // Flush any writes appended during the sync, even if `flush` was not called.
-    if (this.#pending.dones.length > 0) this.#wanted = true;
+    if (this.#pending.dones.length > 0) this.#flushWanted = true;
     this.#run();
   }
 
@@ -364,10 +364,10 @@ export class Journal {
   #durable(flush: Flush): void {
     this.#durableSeq = this.#lastSeq;
     this.#unsyncedFrom = null;
-    this.#enter(flush);
+    this.#applyChanges(flush);
   }
 
-  #enter(flush: Flush): void {
+  #applyChanges(flush: Flush): void {
     const { seq } = this.#active;
     for (const change of flush.changes) {
       this.#ledger.apply(change, seq);
@@ -399,7 +399,8 @@ export class Journal {
   #acknowledge(flush: Flush): void {
     this.#activity++;
     for (const done of flush.dones) done();
-    // Copying entries triggers another flush, so copy at most one segment per external write.
+    // Copy old entries forward only after a caller's write. Copying causes a flush of its own,
+    // which could otherwise trigger more copying without end.
     if (this.#collect) this.#collectSegments(flush.dones.length > 0);
     if (this.#idleTimer === null) this.#watchIdle();
   }
@@ -414,25 +415,25 @@ export class Journal {
     });
   }
 
-  /** Deletes unneeded segments, oldest first, and copies old entries forward if too many remain. */
-  #collectSegments(mayMove: boolean): void {
+  /** Deletes unneeded segments. If too many remain, copies the oldest one's entries forward. */
+  #collectSegments(mayCopy: boolean): void {
     if (this.#state !== 'open') return;
     // If copying is not allowed now, check again after the next flush.
-    this.#collect = !mayMove;
+    this.#collect = !mayCopy;
     const ledger = this.#ledger;
     for (const seq of ledger.segments) {
       if (seq === this.#active.seq || !ledger.isFree(seq)) break;
       ledger.removeSegment(seq);
       this.#retirement.add(seq);
     }
-    if (!mayMove) return;
+    if (!mayCopy) return;
     const { disk, directory, segmentBytes } = this.#options;
     const oldest = ledger.segments[0];
     if (oldest === undefined || oldest === this.#active.seq) return;
     if (!pinsTooMuch(ledger, segmentBytes)) return;
     try {
       const place = { disk, directory, segment: oldest };
-      if (copyForward(place, ledger, this.#writer, this.#pending.changes)) this.#wanted = true;
+      if (copyForward(place, ledger, this.#writer, this.#pending.changes)) this.#flushWanted = true;
     } catch (error) {
       this.#fail(error);
     }
@@ -449,8 +450,8 @@ export class Journal {
   }
 
   /**
-   * Writes a mark that records that all earlier frames are durable. It is not synced: if it is
-   * lost, recovery is only less certain when it classifies damage in the last flush group.
+   * Writes a frame that records that all earlier frames are durable. It needs no sync, because it
+   * only helps recovery to tell corruption of the last batch from a write torn by a crash.
    */
   #markDurable(): void {
     const writer = this.#ownWriter;
@@ -477,7 +478,7 @@ export class Journal {
     this.#markDurable();
     if (this.#state !== 'open') return;
     try {
-      this.#settleMark();
+      this.#syncDurableMark();
       this.#saveMeta();
       this.#meta.sync();
     } catch (error) {

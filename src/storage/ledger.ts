@@ -33,7 +33,7 @@ export type Change =
   | { readonly kind: 'commit'; readonly group: GroupId; readonly commit: Index }
   | { readonly kind: 'recovering'; readonly group: GroupId; readonly reason: string | null }
   | { readonly kind: 'forgotten'; readonly group: GroupId }
-  /** A segment whose live entries were all copied. */
+  /** All entries still needed from this segment were copied, so it can be deleted. */
   | { readonly kind: 'emptied'; readonly segment: number };
 
 /** Consecutive entries of a group in one segment. */
@@ -58,14 +58,14 @@ interface GroupLedger {
   recovering: string | null;
 }
 
-/** Entries of one group that a segment must keep. */
+/** A range of one group's log entries that are still needed, so their segment must be kept. */
 export interface LiveRange {
   readonly group: GroupId;
   readonly first: Index;
   readonly last: Index;
 }
 
-/** The journal's table of contents. */
+/** An in-memory index of the journal: each group's state, and the entries in each segment. */
 export class Ledger {
   readonly #groups = new Map<GroupId, GroupLedger>();
   /** Keyed by segment number, in ascending order. */
@@ -76,7 +76,7 @@ export class Ledger {
     return [...this.#segments.keys()];
   }
 
-  /** Bytes of all segment files. */
+  /** The total size of all segment files, in bytes. */
   get bytes(): number {
     let bytes = 0;
     for (const segment of this.#segments.values()) bytes += segment.bytes;

@@ -56,10 +56,13 @@ export class DirectoryLock {
   }
 }
 
-/** SQLITE_CORRUPT and SQLITE_NOTADB. */
+/** SQLite's result codes for a damaged file: SQLITE_CORRUPT and SQLITE_NOTADB. */
 const UNREADABLE: ReadonlySet<unknown> = new Set([11, 26]);
 
-/** Whether `error` was caused by a half-written lock file, rather than by an unrelated file. */
+/**
+ * Whether `error` means that a crash left the lock file half written. Returns false if the file has
+ * non-SQLite contents, because it may then belong to another program.
+ */
 function isTorn(path: string, error: unknown): boolean {
   const cause = error instanceof Error ? error.cause : null;
   if (!(cause instanceof Error && 'errcode' in cause && UNREADABLE.has(cause.errcode)))
@@ -102,7 +105,7 @@ function holder(database: DatabaseSync): number | null {
     const pid = row?.['user_version'];
     return typeof pid === 'number' && pid > 0 ? pid : null;
   } catch {
-    // The holder is still writing its process id, so report it as unknown.
+    // The process that holds the lock is still writing its id, so the id cannot be read yet.
     return null;
   }
 }

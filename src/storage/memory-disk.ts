@@ -22,16 +22,21 @@ export interface DiskCall {
 }
 
 /**
- * An injected failure. The call has no effect, except that a failed sync drops the unsynced data
- * and a short write stores its first `wroteBytes` bytes. `killed` simulates the process dying just
- * before the call: fail all later calls the same way, then call `kill` or `crash`.
+ * A failure to inject into a disk call. The failed call has no effect, with two exceptions: a
+ * failed sync drops the unsynced data, and a short write stores its first `wroteBytes` bytes.
+ *
+ * `killed` simulates the process dying just before the call. The test must then fail all later
+ * calls with `killed` too, and finally call `MemoryDisk.kill` or `MemoryDisk.crash`.
  */
 export type DiskFault = 'disk' | 'disk-full' | 'killed' | { readonly wroteBytes: number };
 
 /** An unsynced change that a crash may lose. */
 export type Volatile =
   | { readonly kind: 'sector'; readonly path: string; readonly offset: number }
-  /** A creation, rename or removal; when one is lost, so are later ones in that directory. */
+  /**
+   * A file creation, rename or removal. If a crash loses it, the crash also loses all later ones in
+   * the same directory.
+   */
   | { readonly kind: 'name'; readonly directory: string; readonly path: string };
 
 interface PendingName {
@@ -72,14 +77,14 @@ export class MemoryDisk implements Disk {
     this.capacityBytes = options.capacityBytes ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Calls so far that changed something or synced. */
+  /** The number of calls so far that modified or synced the disk. */
   get calls(): number {
     return this.#calls;
   }
 
   open(path: string, mode: 'create' | 'existing'): DiskFile {
     if (mode === 'create') {
-      this.strike('open', path);
+      this.injectFault('open', path);
       this.#parent(path);
       if (this.#names.has(path)) throw this.#error(`create ${path}`, 'it exists');
       const file = new MemoryFile();
@@ -94,7 +99,7 @@ export class MemoryDisk implements Disk {
   }
 
   list(directory: string): string[] {
-    this.strike('list', directory);
+    this.injectFault('list', directory);
     if (!this.#directories.has(directory))
       throw this.#error(`list ${directory}`, 'no such directory');
     const prefix = `${directory}/`;
@@ -107,7 +112,7 @@ export class MemoryDisk implements Disk {
 
   makeDirectory(path: string): void {
     if (this.#directories.has(path)) return;
-    this.strike('make-directory', path);
+    this.injectFault('make-directory', path);
     let end = path.length;
     while (end > 0) {
       this.#directories.add(path.slice(0, end));
@@ -116,12 +121,12 @@ export class MemoryDisk implements Disk {
   }
 
   readAll(path: string): Uint8Array {
-    this.strike('read', path);
+    this.injectFault('read', path);
     return this.#file(path, 'read').bytes.slice();
   }
 
   rename(from: string, to: string): void {
-    this.strike('rename', from);
+    this.injectFault('rename', from);
     const file = this.#file(from, 'rename');
     this.#parent(to);
     this.#name(to, (names) => {
@@ -131,14 +136,14 @@ export class MemoryDisk implements Disk {
   }
 
   remove(path: string): void {
-    this.strike('remove', path);
+    this.injectFault('remove', path);
     if (this.#directories.delete(path)) return;
     this.#file(path, 'remove');
     this.#name(path, (names) => names.delete(path));
   }
 
   syncDirectory(directory: string): void {
-    this.strike('sync-directory', directory);
+    this.injectFault('sync-directory', directory);
     this.#syncNames(directory);
   }
 
@@ -171,7 +176,7 @@ export class MemoryDisk implements Disk {
     this.#epoch++;
   }
 
-  /** Corrupts a byte by XORing it with `mask`, in both the visible and the durable image. */
+  /** Corrupts a file's byte by XORing it with `mask`. The damage survives a crash. */
   flip(path: string, offset: number, mask: number): void {
     this.#file(path, 'damage').flip(offset, mask);
   }
@@ -191,7 +196,7 @@ export class MemoryDisk implements Disk {
     return [...this.#names.keys()].sort();
   }
 
-  /** Returns an independent copy of this disk. Unsynced file names are durable in the copy. */
+  /** Returns an independent copy of this disk, in which all directories count as synced. */
   fork(): MemoryDisk {
     const copy = new MemoryDisk({ later: this.#later, capacityBytes: this.capacityBytes });
     for (const directory of this.#directories) copy.#directories.add(directory);
@@ -203,8 +208,8 @@ export class MemoryDisk implements Disk {
     return copy;
   }
 
-  /** For file handles: counts a call and, if a fault is injected, calls `onFault` and throws. */
-  strike(
+  /** Internal. Counts a disk call. If the test injects a fault, calls `onFault` and throws. */
+  injectFault(
     operation: DiskCall['operation'],
     path: string,
     onFault: (fault: DiskFault) => void = () => {},
@@ -220,14 +225,14 @@ export class MemoryDisk implements Disk {
     throw new QuorliteError(full ? 'disk-full' : 'disk', `Cannot ${operation} ${path}: ${why}`);
   }
 
-  /** For file handles: throws `disk-full` unless `more` additional bytes fit. */
+  /** Internal. Throws `disk-full` unless the disk has room for `more` additional bytes. */
   claim(path: string, more: number): void {
     if (more > 0 && this.#used() + more > this.capacityBytes) {
       throw new QuorliteError('disk-full', `Cannot extend ${path}: no space is left`);
     }
   }
 
-  /** For file handles: runs `work` on a later turn, unless there was a crash by then. */
+  /** Internal. Runs `work` and then `done` asynchronously, unless a crash or kill comes first. */
   soon(done: SyncDone, work: () => void): void {
     const epoch = this.#epoch;
     this.#later(() => {
@@ -302,13 +307,13 @@ class MemoryHandle implements DiskFile {
   }
 
   read(into: Uint8Array, position: number): number {
-    this.#disk.strike('read', this.#path);
+    this.#disk.injectFault('read', this.#path);
     return this.#open().read(into, position);
   }
 
   write(bytes: Uint8Array, position: number): void {
     const file = this.#open();
-    this.#disk.strike('write', this.#path, (fault) => {
+    this.#disk.injectFault('write', this.#path, (fault) => {
       if (typeof fault === 'object') file.write(bytes.subarray(0, fault.wroteBytes), position);
     });
     this.#disk.claim(this.#path, position + bytes.length - file.size);
@@ -330,7 +335,7 @@ class MemoryHandle implements DiskFile {
   }
 
   #sync(file: MemoryFile, issued = file.pending()): void {
-    this.#disk.strike('sync', this.#path, (fault) => {
+    this.#disk.injectFault('sync', this.#path, (fault) => {
       // Like Linux, report the error once and mark the dirty pages as clean (fsyncgate).
       if (fault !== 'killed') file.drop();
     });

@@ -53,7 +53,10 @@ export class MemoryFile {
     this.#dirty.clear();
   }
 
-  /** Simulates a power failure. `loses` picks the dirty sectors to lose; dropped ones are lost. */
+  /**
+   * Simulates a power failure. `loses` decides which unsynced sectors are lost. Sectors that a
+   * failed sync discarded (see `drop`) are always lost.
+   */
   crash(loses: (sector: number) => boolean): void {
     for (const sector of this.pending()) {
       if (loses(sector)) continue;

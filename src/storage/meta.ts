@@ -54,7 +54,7 @@ export type Slot =
 export class MetaFile {
   readonly #file: DiskFile;
   #meta: Meta;
-  /** Slots that were not empty and not valid when the file was opened. */
+  /** The number of slots that were found damaged when the file was opened. */
   readonly damagedSlots: number;
 
   /** Internal. Call `MetaFile.create` or `MetaFile.open` instead. */
@@ -94,10 +94,12 @@ export class MetaFile {
   }
 
   /**
-   * Reads the file, checks its owner, and makes the newest slot durable. A killed process may have
-   * left that slot only in the page cache; writing the other slot could then let a power failure
-   * tear both. The slot is rewritten first, because after a failed sync another sync alone proves
-   * nothing. Rewriting identical bytes cannot damage a slot that was already durable.
+   * Opens the meta file, checks that it belongs to this node, and makes its newest slot durable.
+   *
+   * A killed process may have left that slot only in the page cache. If the other slot were then
+   * written, a power failure could tear both. The newest slot is written again before the sync,
+   * because after a failed sync the kernel treats unwritten pages as clean and would skip them.
+   * Writing identical bytes cannot damage a slot that was already durable.
    *
    * @throws {QuorliteError} `corrupt` if neither slot is valid, `wrong-version`,
    * `wrong-incarnation`
@@ -111,7 +113,8 @@ export class MetaFile {
     if (newer?.kind === 'newer') {
       throw new QuorliteError(
         'wrong-version',
-        `Cannot read ${path}: it has format ${newer.format}; this release reads ${META_VERSION}`,
+        `Cannot read ${path}: it has format ${newer.format}, ` +
+          `but this release supports only format ${META_VERSION}`,
       );
     }
     let meta: Meta | null = null;
@@ -227,7 +230,7 @@ function assemble(
   return { bytes, groups: parts.groups };
 }
 
-/** Reads a slot. */
+/** Decodes one slot of the meta file, or reports that it is empty, damaged or too new. */
 export function decodeSlot(bytes: Uint8Array): Slot {
   if (bytes.length === META_SLOT_BYTES && bytes.every((byte) => byte === 0)) {
     return { kind: 'empty' };

@@ -51,7 +51,8 @@ export class NodeDisk implements Disk {
       const found = fs.lstatSync(path);
       const isSmall = found.size < LARGE_BYTES || process.platform === 'win32';
       if (found.isDirectory()) fs.rmdirSync(path);
-      // A file that is still open or has another hard link must not be truncated.
+      // Gradual deletion truncates the file, which would destroy the data for any open handle or
+      // other hard link. Such files are only unlinked.
       else if (isSmall || found.nlink > 1 || this.#open.includes(found.ino)) fs.unlinkSync(path);
       else {
         const descriptor = fs.openSync(path, 'r+');
@@ -128,7 +129,7 @@ class NodeFile implements DiskFile {
     });
   }
 
-  // This is the hot path, so it avoids the closure that `attempt` would need.
+  // Writes are frequent, so this uses try/catch instead of `attempt`, which needs a closure.
   write(bytes: Uint8Array, position: number): void {
     try {
       let total = 0;
@@ -165,12 +166,13 @@ class NodeFile implements DiskFile {
     this.#closeWhenIdle();
   }
 
-  // Closes after pending syncs finish; otherwise they could run on a reused descriptor.
+  // Closes the descriptor only once no sync is pending. Otherwise its number could be reused, and a
+  // pending sync would run on the wrong file.
   #closeWhenIdle(): void {
     if (!this.#closed || this.#syncs > 0) return;
     // Close in the background: closing the last handle of a large unlinked file is slow.
     fs.close(this.#descriptor, () => {
-      // Everything that must survive was synced before: nothing is lost if this fails.
+      // A close error can be ignored, because all data that must survive was already synced.
     });
   }
 }

@@ -66,8 +66,8 @@ function openMeta({ disk, directory, metaPath, identity }: JournalOptions): Meta
   if (hasSegments(disk, directory)) {
     throw new QuorliteError(
       'corrupt',
-      `Cannot open the journal: ${metaPath} is missing and ${directory} has segments, so the ` +
-        `terms and votes of this node are unknown. ${RESTORE_OR_REJOIN}`,
+      `Cannot open the journal: ${metaPath} is missing, although ${directory} contains data. ` +
+        `Without that file, this node's Raft terms and votes are unknown. ${RESTORE_OR_REJOIN}`,
     );
   }
   return MetaFile.create(disk, metaPath, identity);
@@ -80,8 +80,8 @@ function checkNewest({ directory }: JournalOptions, meta: MetaFile, files: Segme
   if (segment > (newest?.header.seq ?? 0)) {
     throw new QuorliteError(
       'corrupt',
-      `Cannot open the journal: ${directory}/${segmentName(segment)} is missing, it was the ` +
-        `newest segment. ${RESTORE_OR_REJOIN}`,
+      `Cannot open the journal: its newest segment, ${directory}/${segmentName(segment)}, ` +
+        `is missing. ${RESTORE_OR_REJOIN}`,
     );
   }
 }

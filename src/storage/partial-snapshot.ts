@@ -3,7 +3,7 @@ import { checksum } from './crc.ts';
 import type { Disk, DiskFile } from './disk.ts';
 import type { SnapshotOffer } from './snapshot-file.ts';
 
-/** Received bytes are synced this often, so that the last sync is short. */
+/** The file is synced each time this many bytes have arrived, so that the final sync is fast. */
 const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
 
 /** A piece of a snapshot. */
@@ -52,7 +52,7 @@ export class PartialSnapshot {
     this.#synced = 0;
   }
 
-  /** Where the next chunk must begin. */
+  /** The number of bytes received so far, which is the offset of the next expected chunk. */
   get offset(): number {
     return this.#offset;
   }
@@ -89,7 +89,10 @@ export class PartialSnapshot {
     return this.#offset;
   }
 
-  /** Calls `done` once this file is not being synced. Waiting avoids starving other writes. */
+  /**
+   * Calls `done` as soon as no sync of this file is in progress. Wait for it before requesting more
+   * chunks, so that the transfer does not slow down other writes to the disk.
+   */
   whenSynced(done: () => void): void {
     if (this.#waiting === null) done();
     else this.#waiting.push(done);

@@ -26,18 +26,22 @@ export interface GroupSummary {
   readonly commit: Index;
   /** Index of the last log entry or, if the log is empty, of the snapshot that precedes it. */
   readonly last: Index;
-  /** Why acknowledged entries may be missing, or null. */
+  /** The reason why the group may have lost acknowledged entries, or null if it is intact. */
   readonly recovering: string | null;
 }
 
 /** The first frame of a segment. It holds the state needed to start replay there. */
 export interface Checkpoint {
   /**
-   * Sequence number of the last valid frame in older segments. Any frames between it and this
-   * checkpoint were not known to be durable at a restart, and are rewritten after the checkpoint.
+   * Sequence number of the last frame to replay from older segments. Those segments may contain
+   * later frames that were not known to be durable at a restart. Recovery copied such frames to
+   * this segment, after the checkpoint.
    */
   readonly previousEnd: number;
-  /** The segment that holds frame `previousEnd`, or 0. Any segments in between are ignored. */
+  /**
+   * The number of the segment that holds frame `previousEnd`, or 0 if there is none. Recovery
+   * ignores any segments between that one and the segment of this checkpoint.
+   */
   readonly previousSegment: number;
   readonly groups: readonly GroupSummary[];
 }
@@ -88,19 +92,22 @@ export function decodeHardState(
   return { commit, hardState: { term, vote } };
 }
 
-/** Encodes a snapshot mark's configuration. Its index and term are stored in the frame header. */
+/**
+ * Encodes the cluster configuration of a snapshot. The snapshot's index and term are stored in the
+ * frame header.
+ */
 export function encodeMark(out: ByteWriter, mark: SnapshotMark): void {
   out.blob(encodeConfig(mark.config));
 }
 
-/** Decodes a snapshot mark from a frame's payload and header. */
+/** Decodes a snapshot's index, term and cluster configuration from a frame. */
 export function decodeMark(
   payload: Uint8Array,
   header: { readonly first: Index; readonly term: number },
 ): SnapshotMark {
   const reader = new ByteReader(payload);
-  const config = readConfig(reader, 'mark');
-  finish(reader, 'mark');
+  const config = readConfig(reader, 'snapshot');
+  finish(reader, 'snapshot');
   return { index: header.first, term: header.term, config };
 }
 
@@ -117,13 +124,13 @@ export function decodeRecovering(payload: Uint8Array): string | null {
   return reason === '' ? null : reason;
 }
 
-/** Encodes the commit indexes of a durable mark frame. */
+/** Encodes the groups' commit indexes, which are the payload of a `durable-mark` frame. */
 export function encodeCommitHints(out: ByteWriter, hints: readonly CommitHint[]): void {
   out.varint(hints.length);
   for (const { group, commit } of hints) out.varint(group).varint(commit);
 }
 
-/** Decodes the commit indexes of a durable mark frame. */
+/** Decodes the groups' commit indexes from the payload of a `durable-mark` frame. */
 export function decodeCommitHints(payload: Uint8Array): CommitHint[] {
   const reader = new ByteReader(payload);
   const hints: CommitHint[] = [];
@@ -201,7 +208,10 @@ function finish(reader: ByteReader, what: string): void {
 }
 
 function unreadable(what: string): QuorliteError {
-  return new QuorliteError('corrupt', `Cannot read a journal frame: malformed ${what}`);
+  return new QuorliteError(
+    'corrupt',
+    `Cannot read a journal frame: its ${what} record is malformed`,
+  );
 }
 
 /** Asserts that a term fits in the 32-bit field of a frame header. */

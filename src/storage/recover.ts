@@ -27,7 +27,7 @@ import {
 } from './scan.ts';
 import type { SegmentFile } from './segment-files.ts';
 
-/** A frame that must be copied to the new segment. */
+/** An intact frame that may not have been synced, so recovery copies it to a new segment. */
 export interface MovedFrame {
   readonly frame: Frame;
   readonly payload: Uint8Array;
@@ -36,17 +36,24 @@ export interface MovedFrame {
 /** The result of reading and replaying the segments. */
 export interface Recovered {
   readonly replay: Replay;
-  /** The journal's state before the frames that must be copied to the new segment. */
+  /** The checkpoint that starts the new segment. It does not include the `moved` frames. */
   readonly checkpoint: Checkpoint;
+  /** Frames that may not have been synced. They are written again after the checkpoint. */
   readonly moved: readonly MovedFrame[];
   /** A sequence number higher than that of any frame found. */
   readonly nextSeq: number;
-  /** Header checksum of the last valid frame if the checkpoint follows it directly, else 0. */
+  /**
+   * The value for the new checkpoint's `chain` field, which links a frame to its predecessor. It is
+   * the last frame's header checksum, or 0 if frames were discarded or must be copied.
+   */
   readonly chain: number;
   readonly frames: number;
   readonly durableSeq: number;
   readonly findings: readonly Finding[];
-  /** Describes a loss of acknowledged frames whose group is unknown; null if there was none. */
+  /**
+   * A description of damage that may have destroyed acknowledged frames of any group. Null if no
+   * such damage was found.
+   */
   readonly lossy: string | null;
 }
 
@@ -55,9 +62,9 @@ export interface RecoverOptions {
   readonly disk: Disk;
   readonly directory: string;
   readonly used: readonly SegmentFile[];
-  /** The segment to which frames that are not known to be durable will be copied. */
+  /** The number of a new segment. Frames that may not have been synced will be copied there. */
   readonly newSegment: number;
-  /** The last durable frame according to the meta file. */
+  /** Sequence number of the last durable frame, according to the meta file. */
   readonly durableHint: number;
 }
 
@@ -72,17 +79,20 @@ interface Survey {
   /** Sequence number of the last frame known to have been durable. */
   readonly durableSeq: number;
   readonly highestSeq: number;
-  /** For each segment, the last frame to replay. Later ones were copied to a newer segment. */
+  /**
+   * For each segment, the sequence number of the last frame to replay. An earlier recovery
+   * discarded any later frames, or copied them to a newer segment.
+   */
   readonly limits: readonly number[];
   /** Segments to ignore, because they were started by a recovery that was interrupted. */
-  readonly voids: ReadonlySet<number>;
+  readonly ignored: ReadonlySet<number>;
 }
 
 function surveySegments({ disk, directory, used, durableHint }: RecoverOptions): Survey {
   let durableSeq = durableHint;
   let highestSeq = durableHint;
   const limits: number[] = [];
-  const voids = new Set<number>();
+  const ignored = new Set<number>();
   for (const { name, header } of used) {
     const bytes = disk.readAll(`${directory}/${name}`);
     const scan = scanSegment(bytes, header.salt);
@@ -95,16 +105,19 @@ function surveySegments({ disk, directory, used, durableHint }: RecoverOptions):
     if (start !== null) {
       const { previousEnd: limit, previousSegment } = start.checkpoint;
       for (const { header: older } of used) {
-        if (older.seq > previousSegment && older.seq < header.seq) voids.add(older.seq);
+        if (older.seq > previousSegment && older.seq < header.seq) ignored.add(older.seq);
       }
       for (let at = 0; at < limits.length; at++) limits[at] = Math.min(limits[at] ?? 0, limit);
     }
     limits.push(Number.POSITIVE_INFINITY);
   }
-  return { durableSeq, highestSeq, limits, voids };
+  return { durableSeq, highestSeq, limits, ignored };
 }
 
-/** Returns the checkpoint at the start of a segment, or null if its flush group is damaged. */
+/**
+ * Returns the checkpoint at the start of a segment. Returns null if the checkpoint, or any frame
+ * that was synced together with it, is damaged.
+ */
 function wholeCheckpoint(
   bytes: Uint8Array,
   scan: Scan,
@@ -138,7 +151,7 @@ class Recovery {
   /** True until the first segment has been replayed. */
   #oldest = true;
   #frames = 0;
-  /** Set once the end of the journal was found. */
+  /** True once replay has stopped at a damaged frame, which becomes the end of the journal. */
   #cut = false;
   #lossy: string | null = null;
   /** Damage that is not classified yet. The next valid frame shows whether frames were lost. */
@@ -156,7 +169,7 @@ class Recovery {
     ledger.addSegment(newSegment, 0);
     for (const [at, { name, header }] of used.entries()) {
       if (this.#cut) break;
-      if (this.#survey.voids.has(header.seq)) continue;
+      if (this.#survey.ignored.has(header.seq)) continue;
       const file = `${directory}/${name}`;
       const bytes = disk.readAll(file);
       const scan = scanSegment(bytes, header.salt);
@@ -194,14 +207,15 @@ class Recovery {
       if (!this.#cut) this.#frame(piece, place);
     }
     this.#oldest = false;
-    // Damage after the limit does not matter: those frames were copied to a later segment.
+    // Ignore damage after this segment's last needed frame. An earlier recovery already copied any
+    // usable frames from there to a newer segment.
     if (this.#lastSeq >= limit) this.#pending = null;
   }
 
-  /** Handles a segment's checkpoint: checks that older segments reach its `previousEnd`. */
+  /** Checks that no frames are missing between the older segments and this one's checkpoint. */
   #start(scan: Scan, piece: Exclude<Piece, { kind: 'damage' }>, place: Place): void {
     const { frame } = piece;
-    // A damaged checkpoint that is not known to have been durable is reported by `#frame`.
+    // This damaged checkpoint may never have been synced. `#frame` will end the journal at it.
     if (piece.kind === 'bad-payload' && frame.seq > this.#survey.durableSeq) return;
     let previousEnd = frame.seq - 1;
     if (piece.kind === 'frame') {
@@ -244,12 +258,13 @@ class Recovery {
     this.#frames++;
     if (proven) this.#replay.ledger.setEnd(place.segment, frame.seq);
     if (frame.kind === 'pad') {
-      if (piece.kind !== 'frame') this.#find('harmless', where, `only padding is damaged`);
+      if (piece.kind !== 'frame')
+        this.#report('harmless', where, 'padding bytes are damaged, but no data is lost');
       return;
     }
     if (piece.kind === 'bad-payload') {
-      const cost = this.#replay.lose(frame, place.segment);
-      this.#find('corrupt', where, `frame ${frame.seq} is damaged; lost data: ${cost}`);
+      const contents = this.#replay.lose(frame, place.segment);
+      this.#report('corrupt', where, `frame ${frame.seq} is damaged; it contained ${contents}`);
       if (this.#oldest && frame.kind === 'checkpoint')
         this.#lose('the oldest checkpoint is damaged');
       return;
@@ -275,7 +290,7 @@ class Recovery {
       return;
     }
     const message = `frames ${from} to ${nextSeq - 1} are missing or unreadable`;
-    this.#find('corrupt', where, message);
+    this.#report('corrupt', where, message);
     this.#lose(message);
   }
 
@@ -286,8 +301,8 @@ class Recovery {
     const file = pending?.file ?? this.#options.directory;
     const where = { file, from: pending?.damage.from ?? 0, to: pending?.damage.to ?? 0 };
     if (this.#lastSeq < durableSeq) {
-      const message = `frames ${this.#lastSeq + 1} to ${durableSeq} were durable but are missing`;
-      this.#find('corrupt', where, message);
+      const message = `frames ${this.#lastSeq + 1} to ${durableSeq} were synced but are missing`;
+      this.#report('corrupt', where, message);
       this.#lose(message);
     } else if (pending !== null) this.#cutHere(pending.damage.torn, where);
   }
@@ -297,7 +312,7 @@ class Recovery {
     const { damage, file } = this.#pending;
     this.#pending = null;
     const where = { file, from: damage.from, to: damage.to };
-    this.#find('harmless', where, 'bytes after the last frame are not zero; no frame is missing');
+    this.#report('harmless', where, 'unused space contains unexpected bytes, but no data is lost');
   }
 
   /** Ends the journal here. No later frame is known to have been acknowledged. */
@@ -305,11 +320,11 @@ class Recovery {
     this.#cut = true;
     const after = `after frame ${this.#lastSeq}`;
     if (torn) {
-      this.#find('torn', where, `the last writes ${after} were cut off by a crash before a sync`);
+      this.#report('torn', where, `a crash left incomplete, unacknowledged writes ${after}`);
       return;
     }
     const message = `the data ${after} has damage that a crash cannot cause`;
-    this.#find('ambiguous', where, `${message}; acknowledged writes may be missing on this node`);
+    this.#report('ambiguous', where, `${message}; acknowledged writes may be missing on this node`);
     this.#lose(message);
   }
 
@@ -317,7 +332,7 @@ class Recovery {
     this.#lossy ??= message;
   }
 
-  #find(verdict: Verdict, where: Pick<Finding, 'file' | 'from' | 'to'>, message: string): void {
+  #report(verdict: Verdict, where: Pick<Finding, 'file' | 'from' | 'to'>, message: string): void {
     const advice = verdict === 'corrupt' || verdict === 'ambiguous' ? ADVICE_REPAIR : '';
     this.#findings.push({ verdict, ...where, message, advice });
   }
@@ -331,7 +346,10 @@ class Recovery {
   }
 }
 
-/** Whether a frame must be copied. The new segment has its own pads, marks and checkpoint. */
+/**
+ * Whether recovery copies this kind of frame to the new segment. Bookkeeping frames are not copied,
+ * because the new segment gets its own.
+ */
 function isMoved({ kind }: Frame): boolean {
   return kind !== 'pad' && kind !== 'durable-mark' && kind !== 'checkpoint';
 }

@@ -13,13 +13,15 @@ import {
   decodeRecovering,
 } from './record.ts';
 
-/** Builds groups and the ledger from frames in the order they were written. */
+/**
+ * Rebuilds each group's log and state by applying journal frames in the order they were written.
+ */
 export class Replay {
   readonly ledger: Ledger;
   readonly logs: Map<GroupId, GroupLog> = new Map();
   /** Groups that were removed from this node and not added again. */
   readonly forgotten: Set<GroupId> = new Set();
-  /** Groups with a damaged record other than log entries, and a description of the damage. */
+  /** Maps a group to a description of its damaged record. Excludes damaged entries and votes. */
   readonly damaged: Map<GroupId, string> = new Map();
   /** Groups whose newest term or vote was lost. */
   readonly voteLost: Set<GroupId> = new Set();
@@ -75,10 +77,11 @@ export class Replay {
   }
 
   /**
-   * Records a frame with a valid header but a damaged payload. Returns a description of the loss.
+   * Handles a frame with a valid header but a damaged payload. Returns a description of what the
+   * frame contained, for the operator.
    */
   lose(frame: Frame, segment: number): string {
-    const { group, first, count, term } = frame;
+    const { group, first, term } = frame;
     switch (frame.kind) {
       case 'entries':
         return this.#loseEntries(frame, segment);
@@ -88,7 +91,7 @@ export class Replay {
         this.voteLost.add(group);
         const lost = { term: Math.max(term, hardState.term), vote: null };
         this.ledger.apply({ kind: 'hard-state', group, hardState: lost }, segment);
-        return `the vote of group ${group} in term ${term}`;
+        return `this node's vote in term ${term} for group ${group}`;
       }
       case 'installed':
         this.#log(group).reset(first);
@@ -97,13 +100,13 @@ export class Replay {
       case 'recovering':
       case 'forgotten':
         this.#log(group);
-        this.damaged.set(group, `a ${frame.kind} record is damaged`);
-        return `a ${frame.kind} record of group ${group}`;
+        this.damaged.set(group, `a journal record of type "${frame.kind}" is damaged`);
+        return `a record of type "${frame.kind}" for group ${group}`;
       case 'compacted':
       case 'checkpoint':
       case 'durable-mark':
       case 'pad':
-        return `none (a redundant ${frame.kind} frame, ${count} entries)`;
+        return `only a bookkeeping record of type "${frame.kind}"`;
     }
   }
 
@@ -129,7 +132,7 @@ export class Replay {
       const range = { group, first, last, bytes: frameBytes(frame.length), commit: 0 };
       this.ledger.apply({ kind: 'entries', ...range }, segment);
     }
-    return `entries ${first} to ${last} of term ${term} of group ${group}`;
+    return `entries ${first} to ${last} (term ${term}) of group ${group}`;
   }
 
   /** Applies a checkpoint. It overrides the state replayed from earlier frames. */

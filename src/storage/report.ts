@@ -2,7 +2,7 @@
 export type Verdict =
   /** A crash lost data that was not synced, and therefore not acknowledged. */
   | 'torn'
-  /** The damaged data may have been acknowledged, so the groups' leaders must repair it. */
+  /** The damaged data may have been acknowledged, so it must be fetched again from the leader. */
   | 'ambiguous'
   /** The data was damaged after it had become durable. */
   | 'corrupt'
@@ -13,8 +13,9 @@ export type Verdict =
 export interface Finding {
   readonly verdict: Verdict;
   readonly file: string;
-  /** Bytes [from, to) of the file. */
+  /** The file offset of the first damaged byte. */
   readonly from: number;
+  /** The file offset just after the damaged region. */
   readonly to: number;
   /** What was found and what it means. */
   readonly message: string;
@@ -22,7 +23,7 @@ export interface Finding {
   readonly advice: string;
 }
 
-/** What recovery found. */
+/** A summary of journal recovery, including any damage that it found. */
 export interface RecoveryReport {
   readonly segments: number;
   readonly frames: number;
@@ -32,8 +33,9 @@ export interface RecoveryReport {
   readonly framesMoved: number;
   readonly findings: readonly Finding[];
   /**
-   * Not null when frames of unknown groups may be lost: a group that this journal does not know
-   * must then be treated as recovering too.
+   * A description of damage that may have destroyed frames of any group, or null if there is none.
+   * If it is set, a group that is absent from the journal may have lost all its frames, so that
+   * group must start in recovering mode too.
    */
   readonly unknownGroups: string | null;
 }

@@ -32,7 +32,7 @@ export type Piece =
 /** The result of scanning a segment. */
 export interface Scan {
   readonly pieces: readonly Piece[];
-  /** End of the last piece; only zeros follow. */
+  /** The offset at which the scanned data ends. The rest of the segment contains only zeros. */
   readonly end: number;
 }
 
@@ -57,7 +57,8 @@ export function scanSegment(bytes: Uint8Array, salt: number): Scan {
     const to = next?.offset ?? bytes.length;
     const torn = isTorn(bytes, at, at + FRAME_HEADER_BYTES);
     pieces.push({ kind: 'damage', damage: { from: at, to, torn } });
-    // The chain of header checksums cannot be verified across a gap.
+    // Each header stores the checksum of the previous header. That one is unreadable here, so skip
+    // this check for the next frame.
     before = null;
     at = to;
   }
@@ -69,7 +70,7 @@ export function isWhole(piece: Piece): boolean {
   return piece.kind === 'frame' || (piece.kind === 'bad-payload' && piece.frame.kind === 'pad');
 }
 
-/** Whether all frames of the segment's first flush group are intact. */
+/** Whether all frames that were written before the segment's first sync are intact. */
 export function firstGroupIsWhole(scan: Scan): boolean {
   for (const piece of scan.pieces) {
     if (piece.kind === 'damage' || !isWhole(piece)) return false;
@@ -81,7 +82,7 @@ export function firstGroupIsWhole(scan: Scan): boolean {
 interface Position {
   readonly at: number;
   readonly salt: number;
-  /** The frame that ends here, or null at the start and after damage. */
+  /** The previous frame. Null at the start of the segment and after a damaged region. */
   readonly before: Frame | null;
 }
 
@@ -91,7 +92,7 @@ function readNext(bytes: Uint8Array, { at, salt, before }: Position): Frame | nu
   return frame.seq === before.seq + 1 && frame.chain === before.crc ? frame : null;
 }
 
-/** The next valid header from `at`; frames start at multiples of eight. */
+/** Searches for the next valid frame header from offset `at`. Frames are 8-byte aligned. */
 function resynchronise(bytes: Uint8Array, { at, salt, before }: Position): Frame | null {
   const magic = (FRAME_MAGIC ^ salt) >>> 0;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

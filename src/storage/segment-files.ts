@@ -12,13 +12,13 @@ import {
   segmentSeq,
 } from './segment.ts';
 
-/** A segment as found at start. */
+/** A segment file found at startup. */
 export interface SegmentFile {
   readonly name: string;
   readonly header: SegmentHeader;
 }
 
-/** The journal's files as found at start. */
+/** All segment files found in the journal directory at startup. */
 export interface SegmentFiles {
   /** Segments that have been written to, consecutively numbered, oldest first. */
   readonly used: readonly SegmentFile[];
@@ -26,7 +26,7 @@ export interface SegmentFiles {
   readonly spares: readonly SegmentFile[];
 }
 
-/** Whether a directory holds segments at all. */
+/** Whether a directory contains any segment file. */
 export function hasSegments(disk: Disk, directory: string): boolean {
   return disk.list(directory).some((name) => segmentSeq(name) !== null);
 }
@@ -62,7 +62,7 @@ export function findSegments(disk: Disk, directory: string, identity: Identity):
   return { used, spares: consecutiveSpares(disk, { directory, used, spares }) };
 }
 
-/** Opens a spare for writing. */
+/** Opens a preallocated, empty segment for writing. */
 export function openSpare(disk: Disk, directory: string, spare: SegmentFile): OpenSegment {
   const { seq, bytes, salt } = spare.header;
   return { seq, bytes, salt, file: disk.open(`${directory}/${spare.name}`, 'existing') };
@@ -103,7 +103,10 @@ function checkNumbers(directory: string, used: readonly SegmentFile[]): void {
   }
 }
 
-/** Returns the spares whose numbers directly follow the used segments, and deletes the others. */
+/**
+ * Returns the spare segments whose numbers continue those of the used segments without a gap.
+ * Deletes any other spare segments.
+ */
 function consecutiveSpares(
   disk: Disk,
   found: {

@@ -25,7 +25,7 @@ const CLUSTER_BYTES = 16;
 const INCARNATION_BYTES = 8;
 const NAME = /^[0-9a-f]{16}\.seg$/;
 
-/** Zeros are written in pieces of this size. */
+/** A new segment is filled with zeros in chunks of this size. */
 export const ZERO_CHUNK_BYTES: number = 1024 * 1024;
 let zeroChunk: Uint8Array | null = null;
 
@@ -62,7 +62,7 @@ export function segmentName(seq: number): string {
   return `${seq.toString(16).padStart(16, '0')}.seg`;
 }
 
-/** The number in a segment's file name, or null when it is not one. */
+/** Parses the segment number from a file name. Returns null if the file is not a segment. */
 export function segmentSeq(name: string): number | null {
   return NAME.test(name) ? Number.parseInt(name.slice(0, 16), 16) : null;
 }
@@ -101,7 +101,8 @@ export function decodeSegmentHeader(block: Uint8Array): SegmentHeader | null {
   if (version !== JOURNAL_VERSION) {
     throw new QuorliteError(
       'wrong-version',
-      `Cannot read the journal: it has format ${version}; this release reads ${JOURNAL_VERSION}`,
+      `Cannot read the journal: it has format ${version}, ` +
+        `but this release supports only format ${JOURNAL_VERSION}`,
     );
   }
   reader.u32();

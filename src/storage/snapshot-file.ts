@@ -15,7 +15,7 @@ export interface SnapshotOffer {
   readonly group: GroupId;
   /** The last log entry included in the snapshot. */
   readonly position: Position;
-  /** The configuration in effect at `position`. */
+  /** The cluster configuration as of the snapshot's last log entry. */
   readonly config: Config;
   readonly size: number;
 }
@@ -68,7 +68,7 @@ export function decodeSnapshot(bytes: Uint8Array, path: string): SnapshotOffer {
     throw new QuorliteError(
       'wrong-version',
       `Cannot read ${path}: it has format ${formatVersion}, ` +
-        `but this version reads ${SNAPSHOT_VERSION}`,
+        `but this release supports only format ${SNAPSHOT_VERSION}`,
     );
   }
   if (
@@ -80,7 +80,10 @@ export function decodeSnapshot(bytes: Uint8Array, path: string): SnapshotOffer {
     typeof sha256 !== 'string' ||
     config === null
   ) {
-    throw new QuorliteError('corrupt', `Cannot read ${path}: fields are missing`);
+    throw new QuorliteError(
+      'corrupt',
+      `Cannot read ${path}: required fields are missing or invalid`,
+    );
   }
   return { id: sha256, group, position: { index, term }, config, size };
 }

@@ -77,7 +77,7 @@ function fill(partial: PartialSnapshot, bytes = STATE): void {
   }
 }
 
-test('finish() names a snapshot by group, index, term and hash; it outlives a crash', () => {
+test('finish() stores a snapshot durably, named by group, index, term and hash', () => {
   const fixture = new Fixture();
   const store = fixture.open();
   const snapshot = fixture.make(store, 7);
@@ -178,7 +178,7 @@ test('S10: after a crash at any disk call, a snapshot is either complete or abse
   }
 });
 
-test('S10: a snapshot that is found at a start is still there after a power loss', () => {
+test('S10: a snapshot found at startup is still there after a power loss', () => {
   const fixture = new Fixture();
   const store = fixture.open();
   const local = store.begin(1);

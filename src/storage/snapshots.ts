@@ -35,16 +35,18 @@ export interface SnapshotStoreOptions {
   readonly directory: string;
 }
 
-/** A local snapshot that is being made. */
+/** An unfinished snapshot that this node is creating from its own state. */
 export interface LocalSnapshot {
-  /** The file to write the machine's state to; it does not exist yet. */
+  /** The path at which the state machine must write the snapshot. The file does not exist yet. */
   readonly path: string;
   readonly group: GroupId;
 }
 
-/** Reads a snapshot for sending. It keeps the file open, so pruning does not affect it. */
+/**
+ * Reads a snapshot for sending. It holds the file open, so it works even if the file is deleted.
+ */
 export interface SnapshotReader {
-  /** Up to `length` bytes from `offset`; fewer at the end. */
+  /** Reads `length` bytes at `offset`, or fewer if the snapshot ends first. */
   read(offset: number, length: number): Uint8Array;
   close(): void;
 }
@@ -70,7 +72,7 @@ export class SnapshotStore {
     this.#directory = directory;
   }
 
-  /** Opens the store and removes what a crash left unfinished. */
+  /** Opens the store and deletes any unfinished snapshot files left by a crash. */
   static open(options: SnapshotStoreOptions): SnapshotStore {
     const store = new SnapshotStore(options);
     options.disk.makeDirectory(options.directory);
@@ -115,12 +117,19 @@ export class SnapshotStore {
   ): void {
     const { path, group } = local;
     const { position, config } = state;
-    this.#settle(path, done, ({ hash, size }) => ({ id: hash, group, position, config, size }));
+    this.#syncAndStore(path, done, ({ hash, size }) => ({
+      id: hash,
+      group,
+      position,
+      config,
+      size,
+    }));
   }
 
   /**
-   * Prepares to receive an offered snapshot. Returns the snapshot if it is already stored, or else
-   * a partial file, which any sender can continue at its `offset`. Deletes older partial files.
+   * Prepares to receive a snapshot from another node. If the snapshot is already stored, returns it
+   * as `have`. Otherwise returns a partial file, whose `offset` tells the sender where to continue.
+   * Deletes the partial files of older snapshots.
    *
    * @throws {QuorliteError} `invalid-request` if the offer is malformed, `disk-full`
    */
@@ -163,7 +172,7 @@ export class SnapshotStore {
           `${found.hash} were received; expected ${offer.size} bytes with hash ${offer.id}`,
       );
     };
-    this.#settle(path, done, describe);
+    this.#syncAndStore(path, done, describe);
   }
 
   /**
@@ -201,7 +210,7 @@ export class SnapshotStore {
     };
   }
 
-  /** Keeps the newest `keep` snapshots of a group. */
+  /** Deletes all snapshots of a group except the newest `keep`. */
   prune(group: GroupId, keep: number): void {
     for (const snapshot of this.list(group).slice(keep)) this.#remove(snapshot);
   }
@@ -239,7 +248,7 @@ export class SnapshotStore {
   /**
    * Syncs and hashes a file, then stores it with the metadata from `describe`. Deletes it on error.
    */
-  #settle(path: string, done: SnapshotDone, describe: Describe): void {
+  #syncAndStore(path: string, done: SnapshotDone, describe: Describe): void {
     const fail = (error: unknown): void => {
       if (this.#disk.exists(path)) this.#disk.remove(path);
       done(QuorliteError.from(error, 'disk'), null);
@@ -288,14 +297,14 @@ export class SnapshotStore {
     disk.syncDirectorySoon(this.#directory, (error) => {
       if (this.#cancellation.cancelled) return;
       if (error !== null) {
-        this.#giveUp(snapshot.path);
+        this.#removeIncomplete(snapshot.path);
         done(QuorliteError.from(error, 'disk'), null);
         return;
       }
       try {
         replaceFile(disk, `${base}.json`, encodeSnapshot(offer));
       } catch (failure) {
-        this.#giveUp(snapshot.path);
+        this.#removeIncomplete(snapshot.path);
         done(QuorliteError.from(failure, 'disk'), null);
         return;
       }
@@ -305,7 +314,7 @@ export class SnapshotStore {
   }
 
   /** Deletes a snapshot file whose metadata could not be written. */
-  #giveUp(path: string): void {
+  #removeIncomplete(path: string): void {
     try {
       this.#disk.remove(path);
     } catch {
@@ -321,7 +330,8 @@ export class SnapshotStore {
     disk.syncDirectory(directory);
     const names = new Set(disk.list(directory));
     for (const name of names) {
-      // Match `.tmp` anywhere: the state machine may create side files next to the temporary file.
+      // Match `.tmp` anywhere in the name, to also delete files such as a SQLite WAL that the state
+      // machine created next to its temporary snapshot.
       if (name.includes('.tmp')) disk.remove(`${directory}/${name}`);
       if (!name.endsWith('.json')) continue;
       const base = name.slice(0, -'.json'.length);

@@ -24,7 +24,10 @@ export interface SparesOptions {
   readonly count: number;
   /** Called on any disk error other than a full disk. */
   readonly onFatal: (error: QuorliteError) => void;
-  /** Called with true when the disk is too full for a spare, and with false once it is not. */
+  /**
+   * Called with true when the disk is too full to create a spare segment, and with false when space
+   * is available again.
+   */
   readonly onSpace: (low: boolean) => void;
 }
 
@@ -54,19 +57,19 @@ export class Spares {
   #retry: Timer | null = null;
   #stopped = false;
 
-  /** `nextSeq` is the number of the segment that will be taken next. */
+  /** `nextSeq` is the number of the first segment that `take` will return. */
   constructor(options: SparesOptions, identity: Identity, nextSeq: number) {
     this.#options = options;
     this.#identity = identity;
     this.#nextSeq = nextSeq;
   }
 
-  /** Spares ready for use. */
+  /** The number of spare segments that are ready for use. */
   get ready(): number {
     return this.#ready.length;
   }
 
-  /** Whether the disk was too full for the last spare. */
+  /** Whether the last attempt to create a spare segment failed because the disk was full. */
   get low(): boolean {
     return this.#low;
   }
@@ -82,7 +85,8 @@ export class Spares {
   }
 
   /**
-   * Returns the next segment, of at least `bytesMin` bytes. Creates it now if no spare fits.
+   * Returns the next segment, which has at least `bytesMin` bytes. If no spare segment is ready or
+   * large enough, creates one synchronously.
    *
    * @throws {QuorliteError} `disk-full` or `disk`
    */
@@ -95,7 +99,8 @@ export class Spares {
       this.#nextSeq++;
       return spare;
     }
-    // No spare fits. Delete the spares, so that a new segment can take the next number.
+    // A new segment must be created. Segment numbers must be consecutive, and any existing spares
+    // hold the next numbers, so delete them first.
     for (const { seq: tooSmall, file } of this.#ready.splice(0)) {
       file.close();
       disk.remove(`${directory}/${segmentName(tooSmall)}`);
@@ -114,7 +119,7 @@ export class Spares {
     if (this.#ready.length < count) clock.defer(() => this.#begin());
   }
 
-  /** Ends the work in the background and closes the files; never throws. */
+  /** Stops creating spare segments and closes their files. Never throws. */
   stop(): void {
     this.#stopped = true;
     this.#retry?.cancel();
@@ -163,7 +168,8 @@ export class Spares {
     try {
       if (error) throw error;
       disk.rename(making.temporary, `${directory}/${segmentName(making.seq)}`);
-      // If `take` needs this segment number before the sync ends, it renames a new file over it.
+      // The spare is not usable until this sync ends. If the journal needs a segment sooner, `take`
+      // creates one with the same name, which safely replaces this file.
       disk.syncDirectorySoon(directory, (directoryError) => this.#made(making, directoryError));
     } catch (failure) {
       this.#failed(failure);

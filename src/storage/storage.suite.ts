@@ -7,7 +7,7 @@ import type { Disk } from './disk.ts';
 
 const TEXT = Uint8Array.from([1, 2, 3, 4, 5]);
 
-/** A disk and a directory on it that exists and is empty. */
+/** A `Disk` implementation to test, and an existing empty directory on it. */
 export interface DiskUnderTest {
   readonly disk: Disk;
   readonly directory: string;
@@ -95,7 +95,7 @@ function testDirectories(name: string, make: () => DiskUnderTest): void {
     assert.equal(await new Promise((resolve) => disk.syncDirectorySoon(directory, resolve)), null);
   });
 
-  test(`${name} freeBytes() is a number of bytes`, () => {
+  test(`${name} freeBytes() returns a positive number`, () => {
     const { disk, directory } = make();
     assert(disk.freeBytes(directory) > 0);
   });

@@ -16,7 +16,7 @@ test('SyncPolicy syncs inline on a fast disk and in the background on a slow one
   assert.equal(policy.isInline(MANY), true);
   assert.equal(record(policy, 50, 0.05).isInline(MANY), true);
   assert.equal(record(policy, 50, 0.5).isInline(MANY), false);
-  // Only every 33rd sync measures the disk, so the average falls slowly.
+  // Only inline syncs update the average, and now only every 33rd is inline, so it falls slowly.
   assert.equal(record(policy, 60, 0.05).isInline(MANY), false);
   assert.equal(record(policy, 600, 0.05).isInline(MANY), true);
   assert.ok(policy.averageMs <= LIMITS.syncInlineMaxMs);
@@ -34,7 +34,7 @@ test('SyncPolicy probes the disk periodically, even if background syncs seem slo
   assert.equal(policy.isInline(MANY), true);
 });
 
-test('SyncPolicy does not probe a disk that was slow lately', () => {
+test('SyncPolicy tries no inline sync while recent syncs were very slow', () => {
   const policy = record(new SyncPolicy('adaptive', LIMITS), 50, 0.5);
   for (let at = 0; at < 500; at++) {
     assert.equal(policy.isInline(MANY) && at > 0, false);

@@ -1,19 +1,27 @@
 import { must } from '../base/assert.ts';
 
-/** When to sync inline, blocking the event loop: while the disk is fast, always, or never. */
+/**
+ * How the journal syncs. `inline` blocks the event loop, `background` uses another thread, and
+ * `adaptive` syncs inline only while the disk is fast.
+ */
 export type SyncMode = 'adaptive' | 'inline' | 'background';
 
-/** Weight of the newest sync in the average. */
+/** The weight of the newest sync duration in the moving average. */
 const WEIGHT = 1 / 16;
 /** Number of recent sync durations to keep. */
 const WINDOW = 100;
 
-/** A flush of at most this many entries indicates low load, when blocking costs little. */
+/**
+ * A flush of at most this many entries indicates low load, so a blocking sync delays little work.
+ */
 const FEW_ENTRIES = 2;
 
-/** Limits of the adaptive mode. */
+/** The sync durations above which the adaptive mode switches from inline to background syncs. */
 export interface SyncLimits {
-  /** Sync in the background if the average sync takes longer. Doubled for small flushes. */
+  /**
+   * Sync in the background if the average sync takes longer than this. The limit is doubled for
+   * flushes of very few entries.
+   */
   readonly syncInlineMaxMs: number;
   /** Sync in the background if any of the last hundred syncs took longer than this. */
   readonly syncInlineWorstMs: number;
@@ -27,9 +35,11 @@ export interface SyncLimits {
 const PROBE_EVERY = 32;
 
 /**
- * Decides whether the next sync runs inline or in the background. On a fast disk, blocking is
- * cheaper than two thread switches. A slow disk would delay networking and elections (background
- * syncs gain 17 to 40% at 1 ms). The moving average provides hysteresis.
+ * Decides whether the next sync runs inline, blocking the event loop, or on a background thread.
+ *
+ * On a fast disk, blocking is cheaper than switching to another thread and back. On a slow disk,
+ * blocking would delay networking and elections. When a sync takes 1 ms, background syncs perform
+ * 17 to 40% better. The decision uses a moving average, so that it does not flip with every sync.
  */
 export class SyncPolicy {
   readonly #mode: SyncMode;
@@ -52,7 +62,10 @@ export class SyncPolicy {
     return this.#averageMs;
   }
 
-  /** Whether a sync of this many entries should run inline. The first does, to measure the disk. */
+  /**
+   * Whether a sync that covers this many entries should run inline. In adaptive mode, the very
+   * first sync always runs inline, to measure the disk's speed.
+   */
   isInline(entries: number): boolean {
     if (this.#mode !== 'adaptive') return this.#mode === 'inline';
     if (this.#slow > 0) return false;
@@ -61,15 +74,15 @@ export class SyncPolicy {
     return this.#averageMs <= limit || this.#sinceProbe >= PROBE_EVERY;
   }
 
-  /** Records the duration of an inline (`onThread`) or background sync. */
-  record(ms: number, onThread: boolean): void {
+  /** Records how long a sync took, and whether it ran inline or in the background. */
+  record(ms: number, wasInline: boolean): void {
     const worst = this.#limits.syncInlineWorstMs;
     const oldest = must(this.#recent[this.#at], () => `No sync duration in slot ${this.#at}`);
     if (oldest > worst) this.#slow--;
     if (ms > worst) this.#slow++;
     this.#recent[this.#at] = ms;
     this.#at = (this.#at + 1) % WINDOW;
-    if (!onThread && this.#mode === 'adaptive') {
+    if (!wasInline && this.#mode === 'adaptive') {
       this.#sinceProbe++;
       return;
     }
