@@ -1,8 +1,8 @@
-// Three processes that count visitors together. Run it three times, with 1, 2 and 3:
+// A visit counter replicated on three nodes. Start three processes, with the arguments 1, 2 and 3:
 //
 //   node counter.ts 1
 //
-// and open http://127.0.0.1:8001, 8002 and 8003. Kill one of them: the others go on.
+// Then open http://127.0.0.1:8001, 8002 and 8003. If you kill one process, the others keep working.
 
 import { createServer } from 'node:http';
 

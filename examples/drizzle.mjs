@@ -1,9 +1,9 @@
-// The counter of counter.ts with Drizzle. Install both, and run it three times, with 1, 2 and 3:
+// Like counter.ts, but with Drizzle ORM. Start three processes, with the arguments 1, 2 and 3:
 //
 //   npm install quorlite drizzle-orm @libsql/client
 //   node drizzle.mjs 1
 //
-// and open http://127.0.0.1:8001, 8002 and 8003. Kill one of them: the others go on.
+// Then open http://127.0.0.1:8001, 8002 and 8003. If you kill one process, the others keep working.
 
 import { createServer } from 'node:http';
 

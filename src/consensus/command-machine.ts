@@ -7,19 +7,23 @@ import { decodeEntry, encodeEntry, type Stamped } from './formats.ts';
 export interface CommandState {
   /** Index of the last applied entry. `CommandMachine` updates it. */
   applied: Index;
-  /** Applies an entry's commands. A command's result is null if its idempotency key has expired. */
+  /**
+   * Applies the commands of one log entry, and returns one result per command. A result is null if
+   * the command was skipped because its idempotency key has expired.
+   */
   apply(commands: readonly Stamped[], index: Index): readonly (Uint8Array | null)[];
-  /** Makes the state and `applied` durable. */
+  /** Syncs the state to disk, together with the index of the last applied entry. */
   persist(): void;
-  /** Writes a durable copy, and returns its size in bytes. */
+  /** Writes a copy of the state to `path` and syncs it. Returns the file size in bytes. */
   save(path: string): number;
   /** Replaces the state with a copy written by `save`. */
   load(path: string): void;
 }
 
 /**
- * Adapts a `CommandState` to the `Machine` interface. Unlike a database, it runs nothing before the
- * commit: the leader only collects commands, and every node executes them in `apply`.
+ * Adapts a `CommandState` to the `Machine` interface that a replica drives. Unlike a SQL database,
+ * it executes nothing before the log entry is committed. The leader only collects commands, and
+ * every node executes them in `apply`.
  */
 export class CommandMachine implements Machine {
   readonly digest: string = '';
@@ -28,7 +32,7 @@ export class CommandMachine implements Machine {
   readonly #state: CommandState;
   readonly #staged: Stamped[] = [];
   readonly #results = new Map<Index, readonly (Uint8Array | null)[]>();
-  /** Set after an exception: the state may be half changed and must not be persisted. */
+  /** True once the state has thrown. It may then be partly updated, so it must not be persisted. */
   #hasFailed = false;
 
   constructor(state: CommandState) {
@@ -43,12 +47,15 @@ export class CommandMachine implements Machine {
     return this.#staged.length > 0;
   }
 
-  /** Adds a command to the next entry, and returns its position there. */
+  /** Adds a command to the next log entry, and returns its position within that entry. */
   stage(command: Stamped): number {
     return this.#staged.push(command) - 1;
   }
 
-  /** Returns the results of an entry that was just applied; null for an expired idempotency key. */
+  /**
+   * Returns the result of each command in a log entry that was just applied. A result is null if
+   * the command's idempotency key had expired.
+   */
   resultsAt(index: Index): readonly (Uint8Array | null)[] {
     const results = this.#results.get(index);
     assert(results !== undefined, () => `Entry ${index} was not in the last applied batch`);
@@ -93,7 +100,10 @@ export class CommandMachine implements Machine {
     return Promise.resolve();
   }
 
-  /** Stops the node when `act` throws. Returns whether it succeeded. */
+  /**
+   * Runs `act`, and returns whether it succeeded. An exception stops the node, and all later calls
+   * then do nothing.
+   */
   #guard(act: () => void): boolean {
     try {
       if (!this.#hasFailed) act();

@@ -7,7 +7,7 @@ import { decodeState, encodeState, type Stamped } from './formats.ts';
 import { KeptResults } from './kept-results.ts';
 import type { StateMachine } from './state-machine.ts';
 
-/** A `StateMachine` in memory, with its newest snapshot in one file. */
+/** Runs an in-memory `StateMachine`, and stores its newest snapshot in a single file. */
 export class FileState implements CommandState {
   applied: Index = 0;
   readonly #machine: StateMachine;
@@ -54,7 +54,8 @@ export class FileState implements CommandState {
       throw new TypeError('apply() of a state machine must return a Uint8Array, synchronously');
     };
     const result = key === '' ? apply() : this.#kept.once(key, apply);
-    // The machine may reuse its buffer, and the caller may modify the result.
+    // Return a copy, because the state machine may reuse its buffer and the caller may modify the
+    // result.
     return result && new Uint8Array(result);
   }
 }

@@ -5,7 +5,7 @@ import { fromHex, toHex } from '../base/bytes.ts';
 import { decodeEntry, decodeState, encodeEntry, encodeState } from './formats.ts';
 import { KeptResults } from './kept-results.ts';
 
-test('an entry has its golden bytes', () => {
+test('the binary format of a log entry is unchanged', () => {
   const commands = [{ timeMs: 5, seed: fromHex('aa'), key: '1-a', command: fromHex('bbcc') }];
   const golden = '51524c010501aa03312d6102bbcc';
   assert.equal(toHex(encodeEntry(commands)), golden);
@@ -14,7 +14,7 @@ test('an entry has its golden bytes', () => {
   assert.throws(() => decodeEntry(fromHex('51524c02')), { code: 'wrong-version' });
 });
 
-test('a state has its golden bytes', () => {
+test('the binary format of a state file is unchanged', () => {
   const kept = new KeptResults();
   kept.once('1-a', () => fromHex('dd'));
   const golden = '51524c01cdd81ffb07000103312d6101ddee';
@@ -22,7 +22,7 @@ test('a state has its golden bytes', () => {
   assert.throws(() => decodeState(fromHex(`${golden}00`), 'state'), { code: 'corrupt' });
 });
 
-test('KeptResults refuses a key whose result was dropped, also after a snapshot', () => {
+test('KeptResults rejects a key whose result was evicted, even after a snapshot', () => {
   const before = new KeptResults();
   for (let time = 1; time <= 17; time++) before.once(`${time}-a`, () => new Uint8Array(2 ** 20));
   const { kept } = decodeState(

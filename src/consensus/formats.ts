@@ -1,4 +1,6 @@
-/** Entries and state files of `quorlite/raft`; see docs/formats.md. */
+/**
+ * The binary formats of the log entries and state files of `quorlite/raft`. See docs/formats.md.
+ */
 
 import { ByteReader, ByteWriter } from '../base/bytes.ts';
 import { QuorliteError } from '../base/errors.ts';
@@ -11,14 +13,14 @@ import { KeptResults } from './kept-results.ts';
  */
 const TAG = 0x01_4c_52_51;
 
-/** A command as it is proposed. */
+/** A command that the application has proposed, with its idempotency key. */
 export interface Request {
   /** The idempotency key, or '' for none. */
   readonly key: string;
   readonly command: Uint8Array;
 }
 
-/** A command as it is in the log. */
+/** A command as stored in the log, with the timestamp and random seed that the leader added. */
 export interface Stamped extends Request {
   readonly timeMs: number;
   readonly seed: Uint8Array;
@@ -40,7 +42,10 @@ export function encodeEntry(commands: readonly Stamped[]): Uint8Array {
   return writer.copy();
 }
 
-/** @throws {QuorliteError} `wrong-version` or `corrupt` */
+/**
+ * Decodes the commands in a log entry.
+ * @throws {QuorliteError} `wrong-version` or `corrupt`
+ */
 export function decodeEntry(data: Uint8Array): Stamped[] {
   const reader = afterTag(data, 'a log entry');
   const commands: Stamped[] = [];
@@ -61,11 +66,14 @@ export function encodeState({ applied, kept, snapshot }: State): Uint8Array {
   return writer.view();
 }
 
-/** @throws {QuorliteError} `wrong-version` or `corrupt` */
+/**
+ * Decodes a state file. `path` is used only in error messages.
+ * @throws {QuorliteError} `wrong-version` or `corrupt`
+ */
 export function decodeState(bytes: Uint8Array, path: string): State {
   const reader = afterTag(bytes, path);
   if (reader.u32() !== checksum(bytes.subarray(8)) || reader.failed) {
-    const remedy = 'If other nodes have an intact copy, delete the file and start again';
+    const remedy = 'If other nodes have an intact copy, delete the file and restart the node';
     throw new QuorliteError('corrupt', `Cannot read ${path}: its checksum is wrong. ${remedy}`);
   }
   const applied = reader.varint();
@@ -75,6 +83,6 @@ export function decodeState(bytes: Uint8Array, path: string): State {
 function afterTag(bytes: Uint8Array, what: string): ByteReader {
   const reader = new ByteReader(bytes);
   if (reader.u32() === TAG) return reader;
-  const reason = 'another program or a newer version wrote it';
+  const reason = 'it was written by another program or by a newer version of quorlite';
   throw new QuorliteError('wrong-version', `Cannot read ${what}: ${reason}`);
 }

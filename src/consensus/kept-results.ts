@@ -1,8 +1,8 @@
 /**
- * A command with an idempotency key is applied at most once, and its result is stored in the
- * replicated state. Each key contains its creation time. Once a result is evicted, unknown keys
- * that are no newer than its key are rejected. A wrong clock can therefore cause a rejection, but
- * never a second execution.
+ * A command with an idempotency key is applied at most once. Its result is stored in the replicated
+ * state, so that a retry gets the same result. Old results are eventually evicted. Each key
+ * contains its creation time, and an unknown key is rejected unless it is newer than all evicted
+ * keys. A wrong clock can therefore cause a rejection, but never a second execution.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -10,10 +10,11 @@ import { randomBytes } from 'node:crypto';
 import type { ByteReader, ByteWriter } from '../base/bytes.ts';
 
 /**
- * Limits the stored results, which are part of every snapshot. Changing either of these two
- * constants changes the format.
+ * Maximum total size of the stored results, which are part of every snapshot. All nodes must evict
+ * the same results, so changing this value is a format change.
  */
 const KEPT_BYTES_MAX = 16 * 1024 * 1024;
+/** Counted for each stored result in addition to its length. Must be equal on all nodes. */
 const OVERHEAD_BYTES = 128;
 
 /**
@@ -49,7 +50,10 @@ export class KeptResults {
     for (const [key, result] of this.#results) writer.text(key).blob(result);
   }
 
-  /** Calls `apply` unless the key was used before. Returns null if the key is too old to tell. */
+  /**
+   * Calls `apply` if the key is new, and otherwise returns the stored result. Returns null if the
+   * key is so old that its result may have been evicted.
+   */
   once(key: string, apply: () => Uint8Array): Uint8Array | null {
     const known = this.#results.get(key);
     if (known !== undefined) return known;
@@ -65,7 +69,10 @@ export class KeptResults {
     this.#bytes += OVERHEAD_BYTES + result.length;
   }
 
-  /** Drops many results at once, because each new Map iteration must skip deleted entries. */
+  /**
+   * Evicts the oldest results until a quarter of the space is free. Evicting one at a time would be
+   * slow, because each new iteration over a Map has to skip the deleted entries.
+   */
   #dropOldest(): void {
     for (const [key, result] of this.#results) {
       if (this.#bytes <= KEPT_BYTES_MAX * 0.75) return;

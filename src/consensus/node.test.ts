@@ -38,20 +38,20 @@ class List implements StateMachine {
   }
 }
 
-interface Seat {
+interface TestMember {
   readonly node: RaftNode;
   readonly machine: List;
   readonly disk: MemoryDisk;
 }
 
-/** Three nodes in memory, in virtual time. */
+/** A cluster of three nodes with a simulated network, disks and clock. */
 class Cluster {
   readonly clock = new ManualClock();
   readonly network = new MemoryNetwork({
     clock: this.clock,
     schedule: (deliver) => this.clock.after(2, deliver),
   });
-  readonly seats = new Map<string, Seat>();
+  readonly members = new Map<string, TestMember>();
   readonly random: Sfc32;
 
   constructor(seed: number) {
@@ -61,7 +61,7 @@ class Cluster {
   async run(scenario: () => Promise<void>): Promise<void> {
     const ended = (async () => {
       for (const address of FOUNDERS) await this.open(address);
-      for (const { node } of this.seats.values()) await node.read();
+      for (const { node } of this.members.values()) await node.read();
       await scenario();
     })();
     while (await Promise.race([ended.then(() => false), setImmediate(true)])) this.clock.advance(4);
@@ -70,7 +70,7 @@ class Cluster {
   async open(address: string): Promise<void> {
     const { clock, random, network } = this;
     const disk =
-      this.seats.get(address)?.disk ?? new MemoryDisk({ later: (run) => clock.defer(run) });
+      this.members.get(address)?.disk ?? new MemoryDisk({ later: (run) => clock.defer(run) });
     const machine = new List();
     const node = await RaftNode.open({
       machine,
@@ -81,11 +81,14 @@ class Cluster {
       compactBytes: 4096,
       ports: { clock, random, disk, transport: ({ hello }) => network.transport(hello) },
     });
-    this.seats.set(address, { node, machine, disk });
+    this.members.set(address, { node, machine, disk });
   }
 
-  any(): Seat {
-    return must([...this.seats.values()][below(this.random, 3)], () => 'No node');
+  any(): TestMember {
+    return must(
+      [...this.members.values()][below(this.random, 3)],
+      () => 'The cluster has fewer than three nodes',
+    );
   }
 
   pass(ms: number): Promise<void> {
@@ -149,17 +152,17 @@ for (let seed = 1; seed <= SEEDS; seed++) {
     };
     await cluster.run(async () => {
       await Promise.all([faults(), ...[true, true, true, false, false].map(client)]);
-      for (const { node } of cluster.seats.values()) await node.read();
+      for (const { node } of cluster.members.values()) await node.read();
     });
     const { items } = cluster.any().machine;
     assert(items.length > 100, `${items.length}`);
     assert.equal(new Set(items).size, items.length, 'A command was applied twice');
     for (const [item, position] of positions) assert.equal(items.indexOf(item), position);
-    for (const { machine } of cluster.seats.values()) assert.deepEqual(machine.items, items);
+    for (const { machine } of cluster.members.values()) assert.deepEqual(machine.items, items);
   });
 }
 
-test('RaftNode stops when the machine throws, and does not store its state', async () => {
+test('RaftNode stops when its state machine throws, and does not persist the state', async () => {
   const options = { directory: '/data', ports: { disk: new MemoryDisk() } };
   await using node = await RaftNode.open({ ...options, machine: new List() });
   await assert.rejects(node.propose(new Uint8Array(2 ** 23 + 1)), { code: 'too-large' });

@@ -20,14 +20,15 @@ const RETRY_MS = 20;
 
 /** How long a call may take. */
 export interface WaitOptions {
-  /** Default: 10 seconds. */
+  /** The timeout of the call, including retries. Default: 10 seconds. */
   readonly timeoutMs?: number;
 }
 
 /** The options of `RaftNode.propose`. */
 export interface ProposeOptions extends WaitOptions {
   /**
-   * An idempotency key from `newKey`. A repeated key returns the first result and applies nothing.
+   * An idempotency key from `newKey`. If the key was used before, the command is not applied again,
+   * and the call returns the original result.
    */
   readonly key?: string;
 }
@@ -40,31 +41,32 @@ export interface RaftMember {
 }
 
 /** The components that are created once the node has joined a cluster. */
-interface Entered {
+interface Joined {
   readonly replica: Replica;
   readonly proposer: Proposer;
 }
 
-type Attempt = (entered: Entered, timeoutMs: number, answer: Answer) => void;
+type Attempt = (joined: Joined, timeoutMs: number, answer: Answer) => void;
 
 /** One node of a cluster that replicates a `StateMachine`. See docs/raft.md. */
 export class RaftNode implements AsyncDisposable {
   readonly #stopped = Promise.withResolvers<Error | null>();
   #opened: OpenedNode | null = null;
-  #entered: Entered | null = null;
+  #joined: Joined | null = null;
   #closing: Promise<void> | null = null;
   #failure: Error | null = null;
   #calls = 0;
 
   /**
-   * Recovers the directory and starts to listen. It does not wait for other nodes; `read` does.
+   * Restores the node's state from its data directory, and starts listening. This does not wait for
+   * other nodes. To wait until the cluster is available, call `read`.
    *
    * @example
    * const node = await RaftNode.open({ machine, directory: 'data' });
    */
   static async open(options: RaftNodeOptions): Promise<RaftNode> {
     const self = new RaftNode();
-    const entered = Promise.withResolvers<null>();
+    const joined = Promise.withResolvers<null>();
     let machine: CommandMachine;
     self.#opened = await openNode({
       ...hostOptions(options),
@@ -74,8 +76,8 @@ export class RaftNode implements AsyncDisposable {
       },
       events: {
         onEntered: ({ replica }) => {
-          self.#entered = { replica, proposer: new Proposer(self.#node, replica, machine) };
-          entered.resolve(null);
+          self.#joined = { replica, proposer: new Proposer(self.#node, replica, machine) };
+          joined.resolve(null);
         },
         onAwake: () => {},
         onAsleep: () => {},
@@ -86,7 +88,7 @@ export class RaftNode implements AsyncDisposable {
       },
     });
     if (self.#failure === null && self.#node.start()) {
-      await Promise.race([entered.promise, self.stopped]);
+      await Promise.race([joined.promise, self.stopped]);
     }
     if (self.#failure === null) return self;
     await self.close();
@@ -97,12 +99,12 @@ export class RaftNode implements AsyncDisposable {
     return this.#node.host.self.id;
   }
 
-  /** The leader as far as this node knows; null when it knows none. */
+  /** The current leader as seen by this node, or null if no leader is known. */
   get leader(): NodeId | null {
-    return this.#closing === null ? (this.#entered?.replica.leadership.leader ?? null) : null;
+    return this.#closing === null ? (this.#joined?.replica.leadership.leader ?? null) : null;
   }
 
-  /** The members as far as this node knows. */
+  /** The cluster members as seen by this node. */
   get members(): readonly RaftMember[] {
     const { members, voters } = this.#node.host.config;
     return members.map(({ id, peerAddress: address }) => ({
@@ -112,7 +114,10 @@ export class RaftNode implements AsyncDisposable {
     }));
   }
 
-  /** Resolves when the node has stopped: with the reason, or with null after a clean `close`. */
+  /**
+   * Resolves once the node has stopped. The value is the error that stopped it, or null after a
+   * clean `close`.
+   */
   get stopped(): Promise<Error | null> {
     return this.#stopped.promise;
   }
@@ -138,8 +143,8 @@ export class RaftNode implements AsyncDisposable {
   }
 
   /**
-   * Waits until this node has applied every command that was acknowledged before the call. A read
-   * of the machine that follows is linearizable. Nothing is written to the log.
+   * Waits until this node has applied every command that was acknowledged before the call. Reading
+   * the local state machine afterwards is linearizable. Nothing is written to the log.
    *
    * @example
    * await node.read();
@@ -154,27 +159,27 @@ export class RaftNode implements AsyncDisposable {
   }
 
   /**
-   * Removes a member, running or not. A running one stops with the error `not-member`.
+   * Removes a node from the cluster. If that node is running, it stops with the error `not-member`.
    *
    * @example
    * await node.remove('10.0.0.3:7000');
    */
   async remove(id: NodeId, options: WaitOptions = {}): Promise<void> {
-    await this.#retry(`remove ${id}`, options, (_entered, timeoutMs, answer) => {
+    await this.#retry(`remove ${id}`, options, (_joined, timeoutMs, answer) => {
       this.#node.host.requests.remove(id, timeoutMs, (error) => answer(error, NO_BYTES));
     });
   }
 
   /**
-   * Applies the entries that this node knows to be committed, writes a snapshot, and drops them
-   * from the log. A failure stops the node.
+   * Compacts the log. Waits until the committed entries are applied, then starts to replace them
+   * with a snapshot. If writing the snapshot fails, the node stops.
    *
    * @example
    * await node.compact();
    */
   async compact(): Promise<void> {
-    if (this.#entered === null) return;
-    const { replica } = this.#entered;
+    if (this.#joined === null) return;
+    const { replica } = this.#joined;
     await new Promise<void>((resolve) => void replica.whenApplied(replica.raft.commit, resolve));
     replica.compact(0, () => {});
   }
@@ -206,7 +211,8 @@ export class RaftNode implements AsyncDisposable {
   async #retry(what: string, options: ProposeOptions, attempt: Attempt): Promise<Uint8Array> {
     const { clock } = this.#node;
     const { timeoutMs = TIMEOUT_MS, key = '' } = options;
-    if (!(timeoutMs > 0 && timeoutMs < 2 ** 31)) throw new RangeError('timeoutMs is out of range');
+    if (!(timeoutMs > 0 && timeoutMs < 2 ** 31))
+      throw new RangeError('timeoutMs must be greater than 0 and less than 2^31');
     const deadline = clock.now() + timeoutMs;
     let unknown: string | null = null;
     this.#calls++;
@@ -215,7 +221,8 @@ export class RaftNode implements AsyncDisposable {
         const result = await this.#attempt(attempt, Math.max(1, Math.ceil(deadline - clock.now())));
         if (typeof result !== 'string') return result;
         const isUnknown = result.startsWith('unknown-outcome:');
-        // A later refusal does not undo an attempt that may have been applied.
+        // Remember an unknown outcome and report it instead of any later error, because this
+        // attempt may have been applied even if the retries are rejected.
         if (isUnknown) unknown = result;
         const mayRepeat = isUnknown ? key !== '' : /^not?-leader:/.test(result);
         if (!mayRepeat || clock.now() + RETRY_MS >= deadline) {
@@ -234,9 +241,9 @@ export class RaftNode implements AsyncDisposable {
   #attempt(attempt: Attempt, timeoutMs: number): Promise<Uint8Array | string> {
     return new Promise((resolve) => {
       if (this.#closing !== null) resolve('stopping: the node has stopped');
-      else if (this.#calls > CALLS_MAX) resolve('overloaded: too many calls are waiting');
-      else if (this.#entered === null) resolve('no-leader: this node has not joined a cluster yet');
-      else attempt(this.#entered, timeoutMs, (error, body) => resolve(error ?? body));
+      else if (this.#calls > CALLS_MAX) resolve('overloaded: this node has too many pending calls');
+      else if (this.#joined === null) resolve('no-leader: this node has not joined a cluster yet');
+      else attempt(this.#joined, timeoutMs, (error, body) => resolve(error ?? body));
     });
   }
 }

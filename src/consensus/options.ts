@@ -8,19 +8,19 @@ import type { StateMachine } from './state-machine.ts';
 
 /** The options of `RaftNode.open`. */
 export interface RaftNodeOptions {
-  /** The state machine, in its initial state. The node restores it from the directory. */
+  /** The state machine, in its initial state. The node loads any saved state into it. */
   readonly machine: StateMachine;
-  /** Holds the log and the snapshots. It is created when missing. */
+  /** The data directory, which holds the log and the snapshots. It is created if missing. */
   readonly directory: string;
   /** The `host:port` at which other nodes reach this one. Omit it for a single node. */
   readonly address?: Address;
-  /** The address to listen on. Default: `address`. */
+  /** The local address to listen on. Defaults to the `address` option. */
   readonly listen?: Address;
   /** The node's unique name. Defaults to the value of `address`. */
   readonly id?: NodeId;
-  /** The addresses of all nodes that form a new cluster, equal on each of them. */
+  /** The addresses of all initial members of a new cluster. Pass the same list to each of them. */
   readonly founders?: readonly Address[];
-  /** Addresses of members of a running cluster, for a node that is added to it. */
+  /** To add this node to a running cluster, list the addresses of some existing members. */
   readonly join?: readonly Address[];
   /** A replica applies commands but does not vote. Default: `voter`. */
   readonly role?: 'voter' | 'replica';
@@ -29,14 +29,18 @@ export interface RaftNodeOptions {
   /** The time without a heartbeat before an election starts. Default: 1000. */
   readonly electionTimeoutMs?: number;
   /**
-   * Log size that triggers a snapshot. Half as many bytes of log are then kept. Default: 32 MiB.
+   * The log size that triggers a snapshot. After the snapshot, the newest entries are retained, up
+   * to half this size. Default: 32 MiB.
    */
   readonly compactBytes?: number;
   readonly logger?: Logger;
   readonly ports?: Partial<SystemPorts>;
 }
 
-/** Completes the options. @throws {QuorliteError} `configuration` */
+/**
+ * Validates the options, fills in defaults, and converts them to options for `openNode`.
+ * @throws {QuorliteError} `configuration`
+ */
 export function hostOptions(
   given: Omit<RaftNodeOptions, 'machine'>,
 ): Omit<OpenNodeOptions, 'openMachine' | 'events'> {
@@ -45,7 +49,7 @@ export function hostOptions(
   if (founders.length > 0 && (join.length > 0 || !founders.includes(address ?? ''))) {
     refuse('option `founders` must include the `address` of this node, and `join` must be unset');
   }
-  if (join.length > 0 && address === null) refuse('`join` needs `address`');
+  if (join.length > 0 && address === null) refuse('option `join` requires option `address`');
   if (!(electionTimeoutMs > 0 && compactBytes > 0)) {
     refuse('options `electionTimeoutMs` and `compactBytes` must be positive');
   }
@@ -65,7 +69,8 @@ export function hostOptions(
     peerTls: null,
     electionTimeoutMs,
     heartbeatIntervalMs: electionTimeoutMs / 10,
-    // Has no effect: the state machine runs in the cluster's own group, which is never suspended.
+    // This value has no effect. The state machine runs in the Raft group that defines the cluster
+    // membership, and that group never sleeps.
     sleepAfterMs: 60_000,
     compactBytes,
     trailingBytes: compactBytes / 2,

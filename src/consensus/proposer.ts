@@ -9,17 +9,20 @@ import type { CommandMachine } from './command-machine.ts';
 import type { Request } from './formats.ts';
 import { timeOfKey } from './kept-results.ts';
 
-/** All waiting commands may become one entry, which has to fit into a frame of 64 MiB. */
+/**
+ * Maximum total size of the pending commands. They may all be batched into one log entry, which
+ * must fit in a 64 MiB network frame.
+ */
 const WAITING_BYTES_MAX = 32 * 1024 * 1024;
 const OVERHEAD_BYTES = 512;
 
 /**
- * How far an idempotency key's timestamp may be ahead of the leader's clock. Evicting a key from
- * the future would cause all new keys to be rejected until that time.
+ * How far an idempotency key's timestamp may be ahead of the leader's clock. Once a key is evicted,
+ * all older unknown keys are rejected. A key dated far in the future would thus block all new keys.
  */
 const KEY_AHEAD_MS_MAX = 60_000;
 
-/** Submits a command to the leader, without retries. Errors are strings: `code: message`. */
+/** Submits commands to the leader, without retries. Errors have the form `code: message`. */
 export class Proposer {
   readonly #node: OpenedNode;
   readonly #replica: Replica;
@@ -52,7 +55,7 @@ export class Proposer {
       else if (result.code === 'refused') answer(result.message, NO_BYTES);
       else if (result.code === 'not-connected') answer(`no-leader: ${result.message}`, NO_BYTES);
       else if (result.code === 'overloaded') answer(`overloaded: ${result.message}`, NO_BYTES);
-      else answer(`unknown-outcome: the leader did not answer: ${result.message}`, NO_BYTES);
+      else answer(`unknown-outcome: the leader did not answer (${result.message})`, NO_BYTES);
     });
   }
 
@@ -65,7 +68,7 @@ export class Proposer {
     }
     const bytes = OVERHEAD_BYTES + request.command.length;
     if (this.#waitingBytes + bytes > WAITING_BYTES_MAX) {
-      answer('overloaded: too many commands are waiting', NO_BYTES);
+      answer('overloaded: too many commands are waiting to be committed', NO_BYTES);
       return;
     }
     this.#waitingBytes += bytes;

@@ -8,14 +8,14 @@ const CONNECTIONS_MAX = 1024;
 /** Time allowed for sending pending responses at shutdown. */
 const GRACE_MS = 1000;
 
-/** An HTTP/2 server without a listener. */
+/** An HTTP/2 server that does not listen on a port itself, but is handed accepted sockets. */
 export interface Http2Clients {
   accept(socket: Socket): void;
-  /** Asks its clients to disconnect. */
+  /** Asks all connected clients to disconnect. */
   close(): void;
 }
 
-/** A transport that shares its address with an HTTP/2 server. */
+/** A node-to-node TCP transport that shares its port with an HTTP/2 server for clients. */
 export class SharedTransport extends TcpTransport {
   readonly #sockets: Set<Socket>;
   readonly #clients: Http2Clients;
@@ -32,7 +32,10 @@ export class SharedTransport extends TcpTransport {
     this.#clients = clients;
   }
 
-  /** The listener closes only when the connections of clients have closed, too. */
+  /**
+   * Closes the transport. Client connections that are still open after a grace period are
+   * destroyed, because they would keep the TCP server from closing.
+   */
   override close(): Promise<void> {
     this.#clients.close();
     const grace = setTimeout(() => {

@@ -18,18 +18,21 @@ export interface StateMachine {
    * depend only on the old state and the arguments. It must not modify the arguments.
    */
   apply(command: Uint8Array, context: CommandContext): Uint8Array;
-  /** Returns the whole state. */
+  /** Serializes the whole state. */
   snapshot(): Uint8Array;
-  /** Replaces the whole state by a result of `snapshot`, possibly that of another node. */
+  /** Replaces the whole state with a snapshot, which may come from another node. */
   restore(snapshot: Uint8Array): void;
 }
 
 /** Metadata logged with a command. It is the same on all nodes and after a restart. */
 export interface CommandContext {
-  /** The position in the log. Commands that reach the leader together share it. */
+  /** The index of the command's log entry. Commands that were batched have the same index. */
   readonly index: Index;
-  /** Milliseconds since 1970 on the leader. It can go back when the leader changes. */
+  /**
+   * The leader's clock time, in milliseconds since 1970. It can jump backwards when the leader
+   * changes.
+   */
   readonly timeMs: number;
-  /** 16 random bytes that the leader drew for this command. */
+  /** 16 random bytes that the leader generated for this command. */
   readonly seed: Uint8Array;
 }

@@ -1,12 +1,12 @@
-/** Messages and stored objects, version 1; see docs/key-value.md. */
+/** Encodes messages and stored objects, in format version 1. See docs/key-value.md. */
 
 import { ByteReader, ByteWriter, decodeText, encodeText } from '../base/bytes.ts';
 import type { Item } from './operations.ts';
 
 /** Encodes a message as JSON. Fields named `value` are encoded as Base64. */
 export function encodeJson(message: unknown): Uint8Array {
-  // `JSON.stringify` converts a Buffer before it calls the replacer, so read the original value
-  // from the parent object.
+  // `JSON.stringify` calls a Buffer's `toJSON` before it passes the Buffer to the replacer. To get
+  // the original bytes, the replacer handles the parent object instead.
   const text = JSON.stringify(message, (_name, part: { value?: unknown } | null | undefined) =>
     part?.value instanceof Uint8Array
       ? { ...part, value: Buffer.from(part.value).toString('base64') }

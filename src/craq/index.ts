@@ -1,4 +1,4 @@
-/** `quorlite/craq`: versioned objects on chains. See docs/key-value.md. */
+/** `quorlite/craq`: a versioned key-value store with chain replication. See docs/key-value.md. */
 
 export { type ErrorCode, QuorliteError } from '../base/errors.ts';
 export type { Consistency, KeyValue, Transaction, Value, Write } from './key-value.ts';

@@ -34,7 +34,10 @@ export type Write =
   | { readonly kind: 'increment'; readonly key: string; readonly by: number }
   | { readonly kind: 'delete'; readonly key: string };
 
-/** If each key in `compare` has the given version, the writes run in order, then the reads. */
+/**
+ * An atomic transaction. If every key in `compare` has the expected version, the writes run in
+ * order, followed by the reads.
+ */
 export interface Transaction extends Partial<Omit<Sets, 'write'>> {
   readonly write?: readonly Write[];
 }
@@ -48,8 +51,8 @@ export interface Objects {
 }
 
 /**
- * Versioned objects. Each write is one request, takes effect at most once, and increases the
- * version of its key by one. See docs/key-value.md.
+ * A key-value store of versioned objects. Each write is one request, takes effect at most once, and
+ * increases the version of its key by one. See docs/key-value.md.
  */
 export class KeyValue {
   readonly #objects: Objects;
@@ -79,7 +82,8 @@ export class KeyValue {
   }
 
   /**
-   * Reads all objects, ordered by key. It reads them in pages, so the result is not a snapshot.
+   * Reads all objects, ordered by key. They are fetched in several requests, so the result is not a
+   * consistent snapshot.
    *
    * @example
    * for (const { key, value } of await kv.readAll()) console.log(key, value);
@@ -110,7 +114,7 @@ export class KeyValue {
   }
 
   /**
-   * Adds bytes at the end, and returns the new version. A missing object counts as empty.
+   * Appends bytes to the value, and returns the new version. A missing object counts as empty.
    *
    * @example
    * await kv.append('hello', '!');
@@ -120,7 +124,7 @@ export class KeyValue {
   }
 
   /**
-   * Adds bytes at the start, and returns the new version.
+   * Prepends bytes to the value, and returns the new version.
    *
    * @example
    * await kv.prepend('hello', 'big ');
@@ -130,7 +134,8 @@ export class KeyValue {
   }
 
   /**
-   * Adds to a decimal integer, and returns the sum. A missing object counts as 0.
+   * Adds `by` to the value, which must be an integer in decimal notation, and returns the result. A
+   * missing object counts as 0.
    *
    * @example
    * const visits = await kv.increment('visits');
@@ -141,7 +146,8 @@ export class KeyValue {
   }
 
   /**
-   * Subtracts from a decimal integer, and returns the difference.
+   * Subtracts `by` from the value, which must be an integer in decimal notation, and returns the
+   * result.
    *
    * @example
    * const left = await kv.decrement('stock', 3);
@@ -151,7 +157,8 @@ export class KeyValue {
   }
 
   /**
-   * Writes only if the key has this version. Returns the new version, or null if it has another.
+   * Sets the value only if the key's current version equals `version`. Returns the new version, or
+   * null if the versions do not match.
    *
    * @example
    * const isFirst = (await kv.testAndSet('owner', 0, 'me')) !== null;
@@ -184,7 +191,10 @@ export class KeyValue {
   }
 }
 
-/** Yields pages of objects until one is empty. `page` gets the last key of the previous page. */
+/**
+ * Yields the pages of a listing, stopping at the first empty one. The `page` callback fetches the
+ * objects that follow a given key.
+ */
 export async function* pagesOf(page: (after: string) => Promise<Item[]>): AsyncGenerator<Item[]> {
   for (let items = await page(''); items.length > 0; items = await page(items.at(-1)?.key ?? '')) {
     yield items;

@@ -1,12 +1,15 @@
-/** Defines each key-value operation twice: in JavaScript for stores, and in SQL for tables. */
+/**
+ * Defines each key-value operation twice: in JavaScript for objects kept in a `Store`, and in SQL
+ * for objects kept in a database table.
+ */
 
 import { encodeText, NO_BYTES } from '../base/bytes.ts';
 import { QuorliteError } from '../base/errors.ts';
 
-/** Maximum key size, chosen so that a prefixed key fits LMDB's limit. */
+/** Maximum key size. It leaves room for an internal prefix within LMDB's key size limit. */
 export const KEY_BYTES_MAX = 1024;
 
-/** Maximum size of one value, and of all values that one transaction sends. */
+/** Maximum size of a single value. It also limits the total size of a transaction's writes. */
 export const VALUE_BYTES_MAX: number = 1024 * 1024;
 
 /**
@@ -15,13 +18,15 @@ export const VALUE_BYTES_MAX: number = 1024 * 1024;
  */
 const SET_MAX = 16;
 
-/** A page of a listing ends after this many objects, or once it has this many bytes. */
+/** Limits on one page of a listing: the number of objects, and the total size of their values. */
 export const PAGE: { readonly items: number; readonly bytes: number } = {
   items: 500,
   bytes: VALUE_BYTES_MAX,
 };
 
-/** An object. A key that was never written has version 0. */
+/**
+ * A stored object: a key with its version and value. A key that was never written has version 0.
+ */
 export interface Item {
   readonly key: string;
   readonly version: number;
@@ -29,25 +34,28 @@ export interface Item {
   readonly value: Uint8Array | null;
 }
 
-/** A change of one object. The value of `increment` is a decimal integer. */
+/** A write to one object. For `increment`, `value` is the amount to add, as decimal text. */
 export interface Change {
   readonly kind: 'write' | 'delete' | 'append' | 'prepend' | 'increment';
   readonly key: string;
   readonly value: Uint8Array;
 }
 
-/** A transaction's compare, write and read sets. A single write is also a transaction. */
+/**
+ * A transaction: the versions to compare, the writes to make, and the keys to read. A single write
+ * is also sent in this form.
+ */
 export interface Sets {
   readonly compare: readonly Pick<Item, 'key' | 'version'>[];
   readonly write: readonly Change[];
   readonly read: readonly string[];
 }
 
-/** The result of a transaction whose comparisons held. */
+/** The result of a successful transaction. */
 export interface Committed {
   /** The version that each write created. */
   readonly versions: readonly number[];
-  /** The objects of the read set, after the writes. */
+  /** The objects that the transaction read. They include the effects of its own writes. */
   readonly items: readonly Item[];
 }
 
@@ -56,7 +64,10 @@ export type Failure = 'conflict' | 'not-integer' | 'too-large';
 
 interface Operation {
   readonly apply: (old: Uint8Array | null, given: Uint8Array) => Uint8Array | null | Failure;
-  /** The operation as SQL over the columns `old` and `given`. A text result is a `Failure`. */
+  /**
+   * A SQL expression that computes the new value from the columns `old` (the current value) and
+   * `given` (the operand). It reports an error by returning a `Failure` as TEXT.
+   */
   readonly sql: string;
 }
 
@@ -83,7 +94,10 @@ export const OPERATIONS: Readonly<Record<Change['kind'], Operation>> = {
   },
 };
 
-/** Executes a transaction on the objects that `get` returns. The caller stores `changed`. */
+/**
+ * Computes the outcome of a transaction without modifying `objects`. The caller must store the
+ * items returned in `changed`.
+ */
 export function execute(
   { compare, write, read }: Sets,
   objects: { get(key: string): Item; versionOf(key: string): number },
@@ -120,7 +134,7 @@ export function checkSets(sets: Sets): void {
       refuse(`the "kind" of a write must be one of ${Object.keys(OPERATIONS).join(', ')}`);
     if (!(value instanceof Uint8Array)) refuse('a value must be a string or a Uint8Array');
     if (kind === 'increment' && Number.isNaN(integerOf(value)))
-      refuse('the amount must be an integer');
+      refuse('the amount of an increment or decrement must be an integer');
   }
   if (write.reduce((sum, { value }) => sum + value.length, 0) > VALUE_BYTES_MAX) {
     throw errorOf('too-large');
@@ -132,17 +146,17 @@ export function keysOf({ compare, write, read }: Sets): string[] {
   return [...[...compare, ...write].map(({ key }) => key), ...read];
 }
 
-/** @throws {QuorliteError} `invalid-request` */
+/** Validates an object key. @throws {QuorliteError} `invalid-request` */
 export function checkKey(key: unknown): void {
   const isText = typeof key === 'string' && key !== '' && key.isWellFormed() && !key.includes('\0');
   if (!isText || Buffer.byteLength(key) > KEY_BYTES_MAX) {
-    refuse(`a key must be a string of 1 to ${KEY_BYTES_MAX} bytes without NUL`);
+    refuse(`a key must be a string of 1 to ${KEY_BYTES_MAX} bytes without NUL characters`);
   }
 }
 
-/** @throws {QuorliteError} `invalid-request` unless `value` is an integer, 0 or more */
+/** @throws {QuorliteError} `invalid-request` unless `value` is a non-negative integer */
 export function checkCount(name: string, value: number): void {
-  if (!Number.isSafeInteger(value) || value < 0) refuse(`${name} must be an integer, 0 or more`);
+  if (!Number.isSafeInteger(value) || value < 0) refuse(`${name} must be a non-negative integer`);
 }
 
 /** Converts a failure to the error that the caller gets. */
@@ -159,7 +173,10 @@ export function errorOf(failure: Exclude<Failure, 'conflict'>): QuorliteError {
       );
 }
 
-/** Parses a decimal integer. Returns NaN unless it is a safe integer in its shortest form. */
+/**
+ * Parses a decimal integer. Returns NaN if it is not a safe integer, or if it has extra characters
+ * such as leading zeros or a plus sign.
+ */
 export function integerOf(bytes: Uint8Array): number {
   const text = String.fromCodePoint(...bytes.subarray(0, 20));
   const number = Number(text);
@@ -174,5 +191,5 @@ export function compareKeys(left: string, right: string): number {
 }
 
 function refuse(reason: string): never {
-  throw new QuorliteError('invalid-request', `Cannot use the request: ${reason}`);
+  throw new QuorliteError('invalid-request', `Cannot run the request: ${reason}`);
 }

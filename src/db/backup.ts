@@ -8,7 +8,10 @@ import type { Backup, BackupRequest } from './request.ts';
 /** Starts a backup of the locally committed data on a worker thread. */
 export type BackUp = DatabaseMachine['backup'];
 
-/** Starts a backup and resolves at its first chunk. Later errors are emitted by `pieces`. */
+/**
+ * Starts a backup, and resolves once its first chunk is ready. Later errors are emitted by the
+ * returned stream.
+ */
 export async function beginBackup(
   backUp: BackUp,
   { content, reader }: BackupRequest,

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { packBody } from '../machine/entry.ts';
 import { Changes, type ChangesOptions } from './changes.ts';
 
-test('read() limits a part by its size after decompression', async () => {
+test('read() limits a batch of changes by its decompressed size', async () => {
   const body = packBody(new Uint8Array(3_000_000));
   const all = [1, 2, 3].map((index) => ({ index, clockMs: 0, ...body }));
   const changes = new Changes({

@@ -13,27 +13,33 @@ import { TOPIC } from '../replica/topics.ts';
 import { outsideChain } from './no-data.ts';
 import type { Ask, Questions } from './questions.ts';
 
-/** Timeout for a request to another node, which needs at most one disk read. */
+/** Timeout for fetching changes from another node, which needs at most one disk read to reply. */
 const ASK_MS = 5000;
 
 /** A special index that asks a node where its retained change history starts. */
 const OLDEST: Index = -1;
 
-/** Limit on the decompressed size of a response: one megabyte can expand to gigabytes of rows. */
+/**
+ * Limit on the decompressed size of a response. It is needed because one compressed megabyte can
+ * expand to gigabytes of rows.
+ */
 const UNPACKED_BYTES_MAX = 4_194_304;
 
 /** A client's request for row changes. */
 export interface ChangesRequest {
-  /** Return changes after this index. 0 means all retained changes; null, only future ones. */
+  /**
+   * Return the changes after this log index. Pass 0 for all retained changes, or null for future
+   * changes only.
+   */
   readonly after: Index | null;
   /** How long to wait for the next change. */
   readonly timeoutMs: number;
   readonly reader?: Reader | undefined;
-  /** Return the changes in their stored form, without the `ShowChanges` conversion. */
+  /** If true, return the changes as they are stored, without converting them for clients. */
   readonly isStored?: boolean;
 }
 
-/** Turns stored changes into those that clients get. */
+/** Converts changes from their stored form to the form that clients see. */
 export type ShowChanges = (part: HistoryPart) => Promise<HistoryPart>;
 
 /** The dependencies of `Changes`. */
@@ -90,7 +96,7 @@ export class Changes {
       });
     });
     if (kind === 'ready' && index > replica.applied)
-      throw notKept(`there is no log entry ${index}: the database was replaced`);
+      throw notKept(`log entry ${index} does not exist, so the database was replaced`);
   }
 
   #checkKept(): void {
@@ -98,10 +104,10 @@ export class Changes {
     if (replica.isOutside && !replica.core.config.learners.includes(self()))
       throw outsideChain(replica);
     if (kept === null || kept.after !== null) return;
-    throw notKept('they are not recorded: set "changes" to true for the database');
+    throw notKept('they are not recorded. Set "changes" to true for the database');
   }
 
-  /** Returns the lowest index after which some node has retained all changes. */
+  /** Returns the log index after which the longest change history in the cluster starts. */
   async #oldest(): Promise<Index> {
     const own = this.#options.kept?.after ?? Infinity;
     if (own === 0) return 0;
@@ -212,7 +218,7 @@ function unpack(record: HistoryPart['records'][number]): HistoryPart['records'][
   return { ...record, compression: 0, bytes };
 }
 
-/** Encodes `through` as a varint, followed by the records. */
+/** Encodes a batch of changes: the last log index that it covers, followed by its records. */
 function encodePart({ records, through }: HistoryPart): Uint8Array {
   const bytes = encodeRecords(records);
   return new ByteWriter(bytes.length + 8).varint(through).raw(bytes).view();

@@ -27,14 +27,15 @@ export class Closing {
     options.questions.handle(TOPIC.close, (_from, body, answer) => this.#execute(body, answer));
   }
 
-  /** The group whose database replaces this one; or 0. */
+  /** The id of the group whose database replaces this one, or 0 if this database is open. */
   get closedBy(): GroupId {
     return this.#options.machine.closedBy;
   }
 
   /**
-   * Closes the database because the group with id `by` is replacing it, or reopens it if that group
-   * closed it (0 matches any group). Resolves with false if the call certainly changed nothing.
+   * Closes or reopens the database. `by` is the id of the group that is replacing it. Reopening has
+   * an effect only if the same group closed the database, or if `by` is 0. Resolves with true if
+   * the call changed anything or may have done so.
    */
   async set(action: 'close' | 'open', by: GroupId, timeoutMs: number): Promise<boolean> {
     const { clock } = this.#options;

@@ -27,19 +27,20 @@ const RETRY_MS = 5;
 /** Errors from a database that is being replaced. They all mean that the request had no effect. */
 const MOVED: ReadonlySet<ErrorCode> = new Set(['moved', 'stopping', 'not-ready']);
 
-/** The usage tracker and wake function of a group that is unloaded when idle. */
+/** Tracks and reloads a database that is unloaded from memory when idle. */
 export interface Sleeper {
   readonly usage: Usage;
-  /** Loads the group into memory, which leads to a call of `enter`. */
+  /** Starts loading the database. Once it is loaded, `DatabaseGate.enter` is called. */
   readonly wake: () => void;
 }
 
 /**
  * A proxy for a database that may be unavailable. It rejects all requests until the node has joined
- * a cluster, and after `leave`. If the database is asleep, requests wake it and wait.
+ * a cluster, and again once `leave` is called. If the database was unloaded because it was idle, a
+ * request reloads it and waits.
  */
 export class DatabaseGate implements GroupDatabase {
-  /** Whether this database is being replaced. Rejected requests are then retried. */
+  /** True while this database is being replaced. Requests that fail for that reason are retried. */
   isMoving = false;
   readonly #clock: Clock;
   #onEnter: () => void = () => {};
@@ -47,14 +48,17 @@ export class DatabaseGate implements GroupDatabase {
   #inside: GroupDatabase | null = null;
   #sleeper: Sleeper | null = null;
   #refusal = new QuorliteError('not-ready', 'store not ready: this node is still starting');
-  /** Requests that are waiting for the database to be loaded into memory. */
+  /** Resolves when the database has been loaded into memory. Null if no request is waiting. */
   #waking: PromiseWithResolvers<GroupDatabase> | null = null;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Marks the node as open but not yet in a cluster. `outside` supplies the status meanwhile. */
+  /**
+   * Marks the node as started but not yet part of a cluster. The callback supplies the status
+   * whenever no database is loaded.
+   */
   wait(outside: () => DatabaseStatus): void {
     this.#outside = outside;
     this.#refusal = new QuorliteError(
@@ -63,7 +67,10 @@ export class DatabaseGate implements GroupDatabase {
     );
   }
 
-  /** Makes future requests record their usage and wake the database if it is asleep. */
+  /**
+   * Enables idle tracking. From now on, each request marks the database as in use, and reloads it
+   * if it was unloaded.
+   */
   maySleep(sleeper: Sleeper): void {
     this.#sleeper = sleeper;
   }

@@ -30,7 +30,10 @@ export interface Database {
   query(request: ReadRequest): Promise<Reply>;
   /** Rolls back a write transaction, or releases a read transaction, that its client abandoned. */
   abandon(transaction: string): void;
-  /** Whether `query` can run all `statements`: they are read-only and allowed by `rights`. */
+  /**
+   * Returns whether all statements are read-only and allowed by `rights`, in which case they can be
+   * passed to `query`.
+   */
   onlyReads(statements: readonly Statement[], rights?: TableRights): boolean;
   /** Returns the leader known to this node, or null. */
   leader(): NodeView | null;
@@ -40,17 +43,20 @@ export interface Database {
   /** Resolves when everything committed at the time of the call is applied here. */
   caughtUp(timeoutMs: number): Promise<void>;
   status(): DatabaseStatus;
-  /** Hands leadership to `to`, or to the best follower when null; resolves when it happened. */
+  /**
+   * Transfers leadership to node `to`, or to the most suitable follower if `to` is null. Resolves
+   * when the transfer is complete.
+   */
   transferLeadership(to: NodeId | null, timeoutMs: number): Promise<void>;
   /** Removes a member through the leader; resolves when the change is committed. */
   remove(id: NodeId, timeoutMs: number): Promise<void>;
-  /** Compares the state of all nodes at one index. Resolves with each node's checksum. */
+  /** Collects each node's checksum of the database at the same log index, for comparison. */
   verify(
     request: VerifyRequest,
   ): Promise<{ readonly index: number; readonly nodes: readonly NodeChecksum[] }>;
   /** Starts a consistent backup of this node's data, without blocking other requests. */
   backup(request: BackupRequest): Promise<Backup>;
-  /** The rows that were changed after an entry of the log. */
+  /** Returns the row changes after a given log index, waiting for new ones if there are none. */
   changes(request: ChangesRequest): Promise<HistoryPart>;
   /** Makes the state durable and compacts the log. Returns false if no entry was removed. */
   compact(): Promise<boolean>;

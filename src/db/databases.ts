@@ -4,10 +4,10 @@ import type { DatabaseSettings } from '../command/database-settings.ts';
 import type { Database } from './database.ts';
 import type { NodeReport } from './report.ts';
 
-/** The description of a database that clients get. */
+/** The description of a database that is returned to clients. */
 export interface DatabaseInfo {
   readonly name: string;
-  /** The group id. It changes when the database is renamed or replaced. */
+  /** The id of the database's replication group. Renaming or replacing the database changes it. */
   readonly id: number;
   readonly settings: DatabaseSettings;
   /** The chain's nodes, if the database uses chain replication. */
@@ -29,9 +29,12 @@ export interface Databases {
   list(timeoutMs: number): Promise<readonly DatabaseInfo[]>;
   /** Creates an empty database. @throws {QuorliteError} `name-taken`, `invalid-request` */
   create(name: string, timeoutMs: number, settings?: unknown): Promise<DatabaseInfo>;
-  /** Changes settings of a database. @throws {QuorliteError} as `checkSettings` does */
+  /** Changes a database's settings. @throws {QuorliteError} if the new settings are invalid */
   configure(name: string, change: unknown, timeoutMs: number): Promise<DatabaseInfo>;
-  /** Renames a database by copying and dropping it. Meanwhile, requests wait or are rejected. */
+  /**
+   * Renames a database by copying it and dropping the original. During the rename, requests to the
+   * database wait or are rejected.
+   */
   rename(name: string, to: string, timeoutMs: number): Promise<void>;
   /** Creates the database `to` as an independent copy of `name`. */
   fork(name: string, to: string): Promise<DatabaseInfo>;

@@ -31,7 +31,7 @@ test('a forwarded request has a stable encoding', () => {
   assert.deepEqual(decodeForwardedRead(encodeForwardedRead(READ)), READ);
 });
 
-test("an unknown field is skipped, unless the request's version requires it", () => {
+test('unknown header fields are skipped, but a newer format version is rejected', () => {
   const write = (version: string): Uint8Array =>
     fromHex(`${version}08020100000000ffff${WORK_BYTES}`);
   const read = (version: string): Uint8Array =>
@@ -70,7 +70,7 @@ test('a request in a transaction and its reply have a stable encoding', () => {
   assert.deepEqual(decodeForwardedReply(bytes, request), reply);
 });
 
-test('a request that is cut short is malformed', () => {
+test('a truncated request is rejected as malformed', () => {
   const bytes = encodeForwardedRead(READ);
   for (let length = 0; length < bytes.length; length++) {
     const refused = decodeForwardedRead(bytes.subarray(0, length));

@@ -9,17 +9,17 @@ import { readKey, type RequestKey, writeKey } from '../command/request-key.ts';
 /**
  * The wire format of a client request that a node forwards to the leader:
  *
- *     u8     version that a node must know to answer
- *     varint header bytes
+ *     u8     minimum format version that the receiver must support
+ *     varint length of the header, which contains:
  *       u32  timeout in ms
- *       u32  limit of one statement in ms, 0 for none   (reads)
+ *       u32  timeout per statement in ms, 0 for none    (reads)
  *       u8   read level                                 (reads)
- *       u8   1: it may leave a transaction open         (from version 2 on)
- *       text name of the transaction to continue, or empty    (from version 2 on)
- *       u8   1 when the key of the request follows, or 0    (writes, from version 2 on)
- *       u8   1: the head of a chain may acknowledge it      (writes; may be missing)
- *       fields of newer nodes
- *     the work (command/layout.ts)
+ *       u8   1 if a transaction may stay open           (from version 2 on)
+ *       text token of the transaction to continue, or empty    (from version 2 on)
+ *       u8   1 if an idempotency key follows, else 0    (writes, from version 2 on)
+ *       u8   1 if a chain may reply before the commit   (writes; may be missing)
+ *       any fields added by newer versions
+ *     the statements (see command/layout.ts)
  *
  * A new field goes to the end of the header, where older nodes skip it, and raises VERSION. A
  * request that depends on the field carries the new version, so that older nodes reject it.
@@ -27,7 +27,7 @@ import { readKey, type RequestKey, writeKey } from '../command/request-key.ts';
  * A reply:
  *
  *     u53    log index
- *     text   name of the transaction that is open now, or empty; when the request is of version 2
+ *     text   token of the open transaction, or empty (only if the request can use a transaction)
  *     results
  */
 
@@ -38,8 +38,8 @@ const VERSION = 2;
 const VERSION_LEAST = 1;
 
 /**
- * Extra time allowed for the leader's response to arrive after a request's timeout. Clients allow
- * 250 ms (client/sender.ts).
+ * Extra time allowed for the leader's response to arrive after a request's timeout. It is less than
+ * the extra 250 ms that clients allow (client/sender.ts), so the response can still reach them.
  */
 export const ANSWER_MS = 200;
 
@@ -112,7 +112,10 @@ function encode(
   return writer.blob(header.view()).raw(payload).copy();
 }
 
-/** Whether the request may open or continues a transaction. The reply then names it. */
+/**
+ * Returns whether the request continues a transaction or may start one. Only then does the reply
+ * have a field for the transaction token.
+ */
 function isTransactional({ transaction, mayStayOpen }: InTransaction): boolean {
   return mayStayOpen || transaction !== null;
 }

@@ -85,7 +85,7 @@ test('a forwarded read is cancelled on the leader when the client disconnects', 
   const replicaOf = (isLeader: boolean): Replica =>
     ({ isLeader, isReady: isLeader, leadership: { leader: 'n1' } }) as unknown as Replica;
   const ended: string[] = [];
-  let onQuestion: CallHandler = () => assert.fail('the leader does not listen');
+  let onQuestion: CallHandler = () => assert.fail('the leader registered no handler');
   assert(
     new Reading({
       ...common,

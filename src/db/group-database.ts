@@ -4,15 +4,21 @@ import type { Database } from './database.ts';
 
 /** A `Database` with the extra operations that the catalog needs to copy and replace it. */
 export interface GroupDatabase extends Database {
-  /** Writes the committed state to the new file `path`, from which a new group can start. */
+  /**
+   * Writes the committed data to a new file, which can be used to initialize another database.
+   * Resolves with the last log index that the copy includes.
+   */
   copy(path: string): Promise<Index>;
-  /** The group that is replacing this database, as far as this node knows, or 0. */
+  /** The id of the group that is replacing this database, or 0 if this node knows of none. */
   readonly closedBy: GroupId;
   /**
-   * Durably makes all nodes reject writes with `moved`, because group `by` is replacing this
-   * database. Resolves with false if it was already closed, so no write can have happened since.
+   * Closes the database on all nodes, because the group with id `by` is replacing it. Writes then
+   * fail with the code `moved`, even after a restart. Resolves with false if it was already closed.
    */
   close(by: GroupId, timeoutMs: number): Promise<boolean>;
-  /** Accepts writes again if group `by` closed the database. Null matches any group. */
+  /**
+   * Makes the database accept writes again, if it was closed by the group with id `by`. If `by` is
+   * null, reopens it regardless of which group closed it.
+   */
   reopen(by: GroupId | null, timeoutMs: number): Promise<void>;
 }

@@ -18,15 +18,16 @@ export type DatabaseEngine = Pick<
   | 'snapshot'
   | 'onlyReads'
 > & {
-  /** The change history; null on a witness. */
+  /** The history of row changes, or null on a witness node, which stores no data. */
   readonly changes: DatabaseMachine['changes'] | null;
 };
 
-/** The engine of a witness. It rejects every operation that needs data. */
+/** A stub engine for witness nodes, which vote but store no data. Data operations all fail. */
 export const NO_DATA: DatabaseEngine = {
   closedBy: 0,
   changes: null,
-  // Without a schema, treat everything as a write and let the leader decide.
+  // A witness has no schema with which to analyze statements. Treat them all as writes, so that
+  // they are forwarded to the leader.
   onlyReads: () => false,
   digestAt: () => null,
   contentHash: (_index, settle) => {
@@ -43,7 +44,10 @@ export const NO_DATA: DatabaseEngine = {
   backup: refuse,
 };
 
-/** Returns the error for a request that needs data on a witness. It names the leader if known. */
+/**
+ * Returns the error with which a witness node rejects a request that needs data. The message refers
+ * the client to the leader, if one is known.
+ */
 export function noData(leader: NodeView | null): QuorliteError {
   const address = leader?.clientAddress ?? '';
   const other = address === '' ? 'another node' : `${leader?.id ?? ''} (${address})`;

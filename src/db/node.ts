@@ -16,19 +16,20 @@ export interface NodeOptions extends Participation {
   readonly directory: string;
   /** The node id. If null, the stored id is used, or else the peer address. */
   readonly id: NodeId | null;
-  /**
-   * The address to listen on for peers (null: do not listen), and the address advertised to them
-   * (null: the bound address).
-   */
+  /** The address to listen on for other nodes, or null to not listen. */
   readonly peerAddress: Address | null;
+  /** The address that other nodes should connect to, or null to use the listening address. */
   readonly peerAdvertise: Address | null;
   /** The advertised HTTP address; empty without an HTTP server. */
   readonly clientAddress: Address;
   /** The advertised gRPC address, if there is a gRPC server. */
   readonly grpcAddress?: Address | undefined;
-  /** Peer addresses of other nodes: to bootstrap with, or to join through. */
+  /** The addresses of other nodes, used to form a new cluster or to join an existing one. */
   readonly join: readonly Address[];
-  /** The number of initial members, including this node. 0 means join a cluster or run alone. */
+  /**
+   * The number of nodes that form a new cluster, including this one. If 0, the node joins an
+   * existing cluster or runs alone.
+   */
   readonly bootstrapExpect: number;
   /** Whether the join addresses are supplied later, by service discovery. */
   readonly isGuided: boolean;
@@ -48,7 +49,7 @@ export interface NodeOptions extends Participation {
   readonly transport?: TransportName | TransportFactory;
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
-  /** Threads for reads that take long; they start when needed. */
+  /** The maximum number of worker threads for long-running reads. They are started on demand. */
   readonly readWorkers: number;
   /** Time limit of one write request, which blocks other writes while it runs. */
   readonly writeTimeoutMs: number;
@@ -56,12 +57,13 @@ export interface NodeOptions extends Participation {
   readonly transactionLimits: TransactionLimits;
   /** Idle time after which a database is unloaded from memory. */
   readonly sleepAfterMs: number;
-  /** Bytes of log after which it is compacted, and how much of it is kept for slow followers. */
+  /** The log size that triggers compaction. */
   readonly compactBytes: number;
   /** When to sync the database to disk; null for the default. */
   readonly persist: PersistOptions | null;
+  /** How much of the log is retained after compaction, so that slow followers can catch up. */
   readonly trailingBytes: number;
-  /** Development only: delays every sync, to measure as if the disk were slower. */
+  /** For development only. Adds a delay to every disk sync, to simulate a slower disk. */
   readonly syncDelayMs: number;
   readonly logger: Logger;
 }
@@ -70,7 +72,7 @@ export interface NodeOptions extends Participation {
 export interface InitialFile {
   /** Writes a SQLite file to `path`. */
   readonly write: (path: string) => Promise<void>;
-  /** If `write` fails: true starts with an empty database, false stops the node. */
+  /** Whether to start with an empty database if `write` fails. Otherwise the node stops. */
   readonly isOptional: boolean;
 }
 
@@ -80,21 +82,21 @@ export interface RunningNode {
   /** The database named `main`. */
   readonly database: Database;
   readonly id: NodeId;
-  /** The peer address as bound; empty when there is none. */
+  /** The address at which other nodes reach this one, or '' if it does not listen. */
   readonly peerAddress: Address;
   /** Resolves when the node is part of a cluster; never rejects. */
   readonly entered: Promise<void>;
-  /** Resolves when the node has stopped by itself, with the reason; never rejects. */
+  /** Resolves with the reason if the node stops on its own. Never rejects. */
   readonly stopped: Promise<Error | null>;
   /** Returns another node's gRPC address, or '' if it has none or does not respond. */
   grpcAddressOf(id: NodeId): Promise<Address>;
   /** Replaces the join settings, for example with addresses from service discovery. */
   setJoinPlan(plan: JoinPlan): void;
   /**
-   * Removes this node from its cluster, unless it is the only member. Call `stop` afterwards; the
-   * node then restarts as a new node.
+   * Removes this node from its cluster, unless it is the only member. Call `stop` afterwards. If
+   * it is started again, it counts as a new node.
    *
-   * @throws {QuorliteError} when it is still a member, or may be
+   * @throws {QuorliteError} if the removal failed or could not be confirmed
    */
   leaveCluster(): Promise<void>;
   /** Transfers leadership, finishes running work and closes the node. Safe to call twice. */

@@ -49,8 +49,8 @@ interface Held<State> extends HeldTransaction<State> {
 }
 
 /**
- * Holds clients' open transactions between requests. A client refers to its transaction by a token
- * (`name`) that identifies the node and is valid for one request. Each reply has the next token.
+ * Holds clients' open transactions between requests. A client refers to its transaction by a token,
+ * which includes this node's id and is valid for one request. Each reply carries the next token.
  */
 export class OpenTransactions<State> {
   readonly #options: OpenTransactionsOptions<State>;
@@ -72,7 +72,7 @@ export class OpenTransactions<State> {
     return held;
   }
 
-  /** Holds a transaction until its next request. Returns the token that this request must send. */
+  /** Keeps a transaction open, and returns the token that the client's next request must carry. */
   keep(transaction: HeldTransaction<State>): string {
     const held = transaction as Held<State>;
     held.count++;
@@ -88,7 +88,7 @@ export class OpenTransactions<State> {
         this.#abandon(held, `it was rolled back after ${reason}`);
       });
     }
-    return this.#nameOf(held);
+    return this.#tokenOf(held);
   }
 
   /** Unregisters a transaction and records why it ended. Returns its last token. */
@@ -100,12 +100,15 @@ export class OpenTransactions<State> {
       const [oldest = ''] = this.#ended.keys();
       this.#ended.delete(oldest);
     }
-    return this.#nameOf(held);
+    return this.#tokenOf(held);
   }
 
-  /** Returns the transaction and invalidates its token `name`, or an error for a bad token. */
-  take(name: string): HeldTransaction<State> | QuorliteError {
-    const { count, id } = partsOf(name);
+  /**
+   * Looks up a transaction by its token, and marks the token as used. Returns an error if the token
+   * is unknown or was already used.
+   */
+  take(token: string): HeldTransaction<State> | QuorliteError {
+    const { count, id } = parseToken(token);
     const held = this.#held.get(id);
     if (held === undefined)
       return transactionEnded(
@@ -113,16 +116,19 @@ export class OpenTransactions<State> {
       );
     if (held.timer === null || held.count !== count)
       return transactionEnded(
-        'this transaction token was already used: send the token from the latest reply',
+        'this transaction token was already used. Send the token from the latest reply',
       );
     held.timer.cancel();
     held.timer = null;
     return held;
   }
 
-  /** Aborts a transaction once its running request, if any, ends. Accepts outdated tokens. */
-  abandon(name: string): void {
-    const held = this.#held.get(partsOf(name).id);
+  /**
+   * Aborts a transaction. If one of its requests is running, the abort follows when that request
+   * ends. An already used token is accepted too.
+   */
+  abandon(token: string): void {
+    const held = this.#held.get(parseToken(token).id);
     if (held === undefined) return;
     held.isAbandoned = true;
     if (held.timer === null) return;
@@ -135,26 +141,26 @@ export class OpenTransactions<State> {
     this.#options.abandon(held.state);
   }
 
-  #nameOf({ id, count }: Held<State>): string {
+  #tokenOf({ id, count }: Held<State>): string {
     const { kind, self } = this.#options;
     return `${KINDS[kind]}${id}.${count}@${self()}`;
   }
 }
 
-function partsOf(name: string): { readonly id: string; readonly count: number } {
-  const [, id = '', count = ''] = /^.(\w+)\.(\d+)@/.exec(name) ?? [];
+function parseToken(token: string): { readonly id: string; readonly count: number } {
+  const [, id = '', count = ''] = /^.(\w+)\.(\d+)@/.exec(token) ?? [];
   return { id, count: Number(count) };
 }
 
 /** Returns the node id in a transaction token, or `self` if the token is malformed. */
-export function nodeOf(name: string, self: NodeId): NodeId {
-  const at = name.indexOf('@');
-  return at < 0 ? self : name.slice(at + 1);
+export function nodeOf(token: string, self: NodeId): NodeId {
+  const at = token.indexOf('@');
+  return at < 0 ? self : token.slice(at + 1);
 }
 
-/** Whether the token `name` belongs to a read-only transaction. */
-export function onlyReads(name: string): boolean {
-  return name.startsWith(KINDS.read);
+/** Returns whether a token belongs to a read-only transaction. */
+export function onlyReads(token: string): boolean {
+  return token.startsWith(KINDS.read);
 }
 
 /** Returns the error for a request on a transaction that has ended. */

@@ -41,18 +41,27 @@ import { Writes } from './write.ts';
 /** Maximum number of worker threads for all databases together. Each uses 15 MiB. */
 const THREADS_MAX = 64;
 
-/** A database stays loaded for at least this many transaction idle timeouts. */
+/**
+ * The minimum idle time before a database is unloaded, as a multiple of the transaction idle
+ * timeout. This ensures that open transactions expire first.
+ */
 const IDLE_LIMITS = 2;
 
 /** Events that a node reports to its owner. */
 export interface DatabaseNodeEvents {
-  /** Called once the node is a cluster member. `catalog` is the cluster group's database. */
+  /**
+   * Called once the node is a cluster member. `catalog` is the internal database that lists all
+   * other databases.
+   */
   onEntered(catalog: ReplicatedDatabase): void;
   /** Called when the node has stopped because of an error. */
   onStopped(error: Error): void;
 }
 
-/** A node and its databases, identified by group id. The catalog layer adds the names. */
+/**
+ * A node and its databases. Databases are identified here by the id of their replication group; the
+ * catalog layer maps names to these ids.
+ */
 export class DatabaseNode {
   readonly #options: NodeOptions;
   readonly #node: OpenedNode;
@@ -61,7 +70,7 @@ export class DatabaseNode {
   readonly #gates = new Map<GroupId, DatabaseGate>();
   readonly #limits = new Map<GroupId, DatabaseLimits>();
   /** The limits used for a database until its settings are known. */
-  readonly #usual: DatabaseLimits;
+  readonly #defaultLimits: DatabaseLimits;
 
   constructor(
     options: NodeOptions,
@@ -69,7 +78,7 @@ export class DatabaseNode {
     { machines, slots }: Pick<ReportParts, 'machines' | 'slots'>,
   ) {
     this.#options = options;
-    this.#usual = { ...DEFAULT_SETTINGS, changes: options.keepsChanges };
+    this.#defaultLimits = { ...DEFAULT_SETTINGS, changes: options.keepsChanges };
     this.#node = node;
     this.#machines = machines;
     this.#slots = slots;
@@ -79,7 +88,7 @@ export class DatabaseNode {
   }
 
   /**
-   * Opens the data directory and listens for other nodes. `start` must follow.
+   * Opens the data directory and listens for other nodes. Call `start` afterwards.
    *
    * @throws {QuorliteError} `locked`, `address`, `configuration`, `wrong-version`, `wrong-cluster`,
    *   `wrong-incarnation`, `corrupt`, `disk`, `disk-full`; the message says what to do
@@ -106,8 +115,8 @@ export class DatabaseNode {
       version: VERSION,
       entryFormat: ENTRY_FORMAT,
       openMachine: async (group, place) => {
-        const usual = group === CLUSTER_GROUP ? DEFAULT_SETTINGS : opened().#usual;
-        const limits = (): DatabaseLimits => opened().#limits.get(group) ?? usual;
+        const defaults = group === CLUSTER_GROUP ? DEFAULT_SETTINGS : opened().#defaultLimits;
+        const limits = (): DatabaseLimits => opened().#limits.get(group) ?? defaults;
         const machine = await openDatabase({ ...place, ...common, limits });
         machines.set(group, machine);
         return machine;
@@ -160,12 +169,15 @@ export class DatabaseNode {
     return this.#node.host.config.members;
   }
 
-  /** The leader of the catalog; null when this node knows none. */
+  /** The chain coordinator, which is the leader of the catalog database. Null if unknown. */
   get coordinator(): NodeId | null {
     return this.#node.host.chains.coordinator;
   }
 
-  /** Applies the catalog's chain records. Call this before `add` for a new chain. */
+  /**
+   * Updates this node's chains from their records in the catalog. A new chain must be passed here
+   * before its group is registered with `add`.
+   */
   followChains(catalog: ChainCatalog): void {
     this.#node.host.chains.follow(catalog);
   }
@@ -181,17 +193,20 @@ export class DatabaseNode {
     return isLeader ? config.members.filter(({ role }) => role === 'leaving') : [];
   }
 
-  /** Delays removing a member until `knowsGroupsOf` confirms that all its groups were added. */
+  /**
+   * Delays the removal of any cluster member until the callback returns true for it. The callback
+   * reports whether all groups that the member belongs to are registered on this node.
+   */
   keepMembersUntil(knowsGroupsOf: (id: NodeId) => boolean): void {
     this.#node.host.groups.knowsGroupsOf = knowsGroupsOf;
   }
 
-  /** Groups that have files on this node, whether it takes part in them or not. */
+  /** The groups that have files on this node, including groups that it is not a member of. */
   get stored(): readonly GroupId[] {
     return this.#node.groupsStored();
   }
 
-  /** Whether this node took part in a group when it started. */
+  /** Returns whether this node found a stored log for the group at startup. */
   had(group: GroupId): boolean {
     return this.#node.storage.restored(group) !== null;
   }
@@ -202,7 +217,7 @@ export class DatabaseNode {
     return log?.mark === null && log.entries.every(({ kind }) => kind !== 'normal');
   }
 
-  /** Starts the node. Returns false if it must wait for other nodes. */
+  /** Starts the node. Returns false if it still has to join or form a cluster with other nodes. */
   start(): boolean {
     return this.#node.start();
   }
@@ -252,7 +267,7 @@ export class DatabaseNode {
     return this.#node.host.self.incarnation;
   }
 
-  /** Whether the node with this data directory can be reached. */
+  /** Returns whether the peer with the given incarnation (data directory id) is connected. */
   isConnected(incarnation: Incarnation): boolean {
     return this.#node.transport.connected().some((peer) => peer.incarnation === incarnation);
   }
@@ -262,7 +277,7 @@ export class DatabaseNode {
     return this.#node.host.found(group, write);
   }
 
-  /** Converts the SQLite file `from` into the snapshot file `to`, at log index `index`. */
+  /** Converts a SQLite file (`from`) into a snapshot file (`to`) with the given log index. */
   import(from: string, to: string, index: Index): Promise<Index> {
     const { clock, disk } = this.#node;
     return new Promise((resolve, reject) => {
@@ -284,7 +299,10 @@ export class DatabaseNode {
     }
   }
 
-  /** Returns the fraction of voters that have a group's whole log; 0 on a Raft follower. */
+  /**
+   * Returns the fraction of voters that have a group's whole log. In Raft only the leader tracks
+   * this, so a follower returns 0.
+   */
   replicated(group: GroupId): number {
     const core = this.#node.host.groups.replica(group)?.core;
     if (core?.protocol === 'chain') return Number(core.report().hasBegun);
@@ -293,11 +311,11 @@ export class DatabaseNode {
     const peers = new Set(this.#node.transport.connected().map(({ id }) => id));
     return replicatedPart(config, {
       has: (id) => progress.every((one) => one.id !== id || one.match >= last),
-      isThere: (id) => peers.has(id),
+      isConnected: (id) => peers.has(id),
     });
   }
 
-  /** Whether a group is a chain that has fewer reachable nodes than its minimum. */
+  /** Returns whether the group is a chain with too few reachable nodes to accept writes. */
   lacksNodes(group: GroupId): boolean {
     const core = this.#node.host.groups.replica(group)?.core;
     if (core?.protocol !== 'chain' || core.layout === null) return false;
@@ -311,7 +329,7 @@ export class DatabaseNode {
     return this.#node.host.self.role === 'witness';
   }
 
-  /** The directory for temporary upload files, which are deleted at each start. */
+  /** The directory for temporary upload files. Leftover files are deleted at startup. */
   get uploadPath(): string {
     return this.#node.storage.directory.snapshotsPath;
   }
@@ -334,7 +352,7 @@ export class DatabaseNode {
     this.#node.host.groups.remove(group);
   }
 
-  /** The state of the node, and of a database that it has in memory. */
+  /** Returns the status of a loaded database, or only that of the node if `group` is null. */
   status(group: Group | null): DatabaseStatus {
     return databaseStatus({
       options: this.#options,
@@ -350,13 +368,13 @@ export class DatabaseNode {
     return reportOf({ node: this.#node, machines: this.#machines, slots: this.#slots, names });
   }
 
-  /** Takes this node out of its cluster; `stop` must follow. @throws {QuorliteError} */
+  /** Removes this node from its cluster. Call `stop` afterwards. @throws {QuorliteError} */
   async leaveCluster(): Promise<void> {
     const error = await this.#node.leaveCluster();
     if (error !== null) throw decodeError(error, 'membership');
   }
 
-  /** Hands leadership over, and closes. */
+  /** Stops the node, first transferring leadership if it is a leader. */
   stop(): Promise<void> {
     return this.#node.stop();
   }
@@ -368,7 +386,7 @@ export class DatabaseNode {
     const { replica, transfers } = group;
     const machine = this.#machines.get(group.id) ?? NO_DATA;
     const questions = questionsOver(calls, group.id);
-    // Long enough for requests to wait out an election instead of failing.
+    // How long a request waits for a leader. This is long enough for an election to finish.
     const leaderPatienceMs = 3 * electionTimeoutMs;
     const self = (): NodeId => host.self.id;
     const common = { self, replica, questions, clock, random, limits };

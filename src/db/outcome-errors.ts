@@ -4,7 +4,7 @@ import type { ProposalOutcome, RefusalReason } from '../replica/outcome.ts';
 import { transactionEnded } from './open-transactions.ts';
 
 /** Whether the command was rejected because leadership is changing, so a retry is safe. */
-export function isPassing(outcome: ProposalOutcome): boolean {
+export function isLeaderChanging(outcome: ProposalOutcome): boolean {
   if (outcome.kind !== 'refused') return false;
   return outcome.reason === 'not-leader' || outcome.reason === 'transferring';
 }

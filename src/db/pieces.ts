@@ -3,8 +3,8 @@ import type { Database } from './database.ts';
 import type { ReadRequest } from './request.ts';
 
 /**
- * Streams the result of one statement in chunks, with backpressure. A caller that stops early must
- * cancel through `request.reader`.
+ * Streams the result of one statement in chunks, with backpressure. Ending the iteration early does
+ * not cancel the query. To cancel it, signal a disconnect through `request.reader`.
  */
 export function queryInPieces(
   database: Pick<Database, 'query'>,

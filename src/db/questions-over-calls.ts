@@ -3,13 +3,13 @@ import type { GroupId } from '../base/ids.ts';
 import type { Calls } from '../peer/calls.ts';
 import type { Answer, Questions } from './questions.ts';
 
-/** Implements `Questions` for one group on top of the node's RPC layer. */
+/** Adapts the node's RPC layer so that it sends and handles the requests of a single group. */
 export function questionsOver(calls: Calls, group: GroupId): Questions {
   return {
     ask: ({ to, topic, body, timeoutMs }, done) =>
       calls.call(to, { group, topic, body, timeoutMs }, (result) => {
         if (result.ok) done({ kind: 'answered', error: null, body: result.body });
-        else done(judge(result.code, result.message));
+        else done(classifyFailure(result.code, result.message));
       }),
     handle: (topic, handler) => {
       calls.handle(group, topic, handler);
@@ -18,7 +18,7 @@ export function questionsOver(calls: Calls, group: GroupId): Questions {
 }
 
 /** Classifies a failed call by whether the other node may have executed it. */
-function judge(
+function classifyFailure(
   code: 'not-connected' | 'overloaded' | 'refused' | 'timeout' | 'disconnected' | 'stopping',
   reason: string,
 ): Answer {

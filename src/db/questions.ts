@@ -1,7 +1,10 @@
 import type { NodeId } from '../base/ids.ts';
 import type { CallHandler } from '../peer/calls.ts';
 
-/** Responds to another node's request. Call it exactly once. `error` is `code: message`. */
+/**
+ * A callback that responds to another node's request. Call it exactly once. `error` is null on
+ * success, and otherwise has the form `code: message`.
+ */
 export type Ask = (error: string | null, body: Uint8Array) => void;
 
 /** The outcome of a request to another node. */
@@ -10,12 +13,15 @@ export type Answer =
   | { readonly kind: 'not-sent'; readonly reason: string }
   /** The request was sent but got no response, so it may have been executed. */
   | { readonly kind: 'lost'; readonly reason: string }
-  /** The other node answered; `error` is `code: message`, or null. */
+  /** The other node responded. `error` is null on success, or has the form `code: message`. */
   | { readonly kind: 'answered'; readonly error: string | null; readonly body: Uint8Array };
 
-/** Requests and responses between the replicas of a database on different nodes. */
+/** An RPC interface between the replicas of one database on different nodes. */
 export interface Questions {
-  /** Sends a request. Returns a function that asks the peer to cancel; `done` is still called. */
+  /**
+   * Sends a request, and passes the outcome to `done`. Returns a function that asks the peer to
+   * cancel the request. `done` is called even after a cancellation.
+   */
   ask(
     question: {
       readonly to: NodeId;

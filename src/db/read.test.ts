@@ -13,17 +13,17 @@ import { NO_BOUNDS } from './request.ts';
 import { WAITING_MAX } from './waiting.ts';
 
 /** The simulated node state that a read depends on. */
-interface Standing {
+interface NodeState {
   isReady: boolean;
   damaged: boolean;
-  /** How many requests wait already. */
+  /** The number of requests that are already waiting. */
   waiting?: number;
 }
 
-/** Starts a read at `level` on a node in state `standing`. `ended` receives the result. */
+/** Starts a read on a simulated node. Its rows or error code are added to the list `ended`. */
 function read(
   level: ReadLevel,
-  standing: Standing,
+  state: NodeState,
   minIndex = 0,
 ): {
   readonly clock: ManualClock;
@@ -36,16 +36,16 @@ function read(
   const ended: string[] = [];
   const waits = new AppliedWaits();
   let leave = (): void => {};
-  const replica = Object.assign(standing, {
+  const replica = Object.assign(state, {
     isLeader: true,
     leadership: { leader: 'n1' },
-    waiting: standing.waiting ?? 0,
+    waiting: state.waiting ?? 0,
     whenLedAnew: () => () => {},
     applied: 7,
     whenApplied: waits.add.bind(waits),
     propose: ({ done }: Pending) => {
       done(
-        standing.isReady
+        state.isReady
           ? { kind: 'applied', index: 8, result: NO_BYTES }
           : { kind: 'refused', reason: 'transferring', leader: null },
       );
@@ -106,31 +106,31 @@ const WAITS = {
 } as const;
 
 for (const level of ['weak', 'strong'] as const) {
-  test(`read() has a ${level} read wait until ${WAITS[level]}`, () => {
-    const standing = { isReady: false, damaged: false };
-    const { clock, ended } = read(level, standing);
+  test(`read() makes a ${level} read wait until ${WAITS[level]}`, () => {
+    const state = { isReady: false, damaged: false };
+    const { clock, ended } = read(level, state);
     clock.advance(500);
     assert.deepEqual(ended, []);
-    standing.isReady = true;
+    state.isReady = true;
     clock.advance(100);
     assert.deepEqual(ended, ['rows']);
   });
 }
 
-test('read() gives up a weak read when no leader gets ready in time', () => {
+test('read() fails a weak read if no leader becomes ready in time', () => {
   const { clock, ended } = read('weak', { isReady: false, damaged: false });
   clock.advance(1100);
   assert.deepEqual(ended, ['no-leader']);
 });
 
-test('read() answers nothing from a damaged database', () => {
+test('read() fails if the local database is damaged', () => {
   assert.deepEqual(read('none', { isReady: true, damaged: true }).ended, ['corrupt']);
 });
 
 test('read() waits until minIndex is applied', () => {
-  const standing = { isReady: true, damaged: false };
-  assert.deepEqual(read('none', standing, 7).ended, ['rows']);
-  const { ended, apply } = read('none', standing, 9);
+  const state = { isReady: true, damaged: false };
+  assert.deepEqual(read('none', state, 7).ended, ['rows']);
+  const { ended, apply } = read('none', state, 9);
   apply();
   assert.deepEqual(ended, []);
   apply();
@@ -145,8 +145,8 @@ test('read() fails if minIndex is not reached in time', () => {
 });
 
 test('read() stops waiting when the client disconnects', () => {
-  const standing = { isReady: true, damaged: false };
-  const { clock, ended, apply, leave } = read('none', standing, 8);
+  const state = { isReady: true, damaged: false };
+  const { clock, ended, apply, leave } = read('none', state, 8);
   leave();
   assert.deepEqual(ended, ['invalid-request']);
   apply();
@@ -155,18 +155,18 @@ test('read() stops waiting when the client disconnects', () => {
 });
 
 test('at the limit of waiting requests, read() rejects only reads that would wait', () => {
-  const standing = { isReady: true, damaged: false, waiting: WAITING_MAX };
-  assert.deepEqual(read('none', standing, 8).ended, ['overloaded']);
-  assert.deepEqual(read('linearizable', standing).ended, ['overloaded']);
-  assert.deepEqual(read('weak', { ...standing, isReady: false }).ended, ['overloaded']);
-  assert.deepEqual(read('weak', standing, 7).ended, ['rows']);
-  assert.deepEqual(read('none', standing).ended, ['rows']);
+  const state = { isReady: true, damaged: false, waiting: WAITING_MAX };
+  assert.deepEqual(read('none', state, 8).ended, ['overloaded']);
+  assert.deepEqual(read('linearizable', state).ended, ['overloaded']);
+  assert.deepEqual(read('weak', { ...state, isReady: false }).ended, ['overloaded']);
+  assert.deepEqual(read('weak', state, 7).ended, ['rows']);
+  assert.deepEqual(read('none', state).ended, ['rows']);
 });
 
-test('read() has the leader answer for a witness, whatever the level', () => {
+test('read() on a witness waits for another node to become leader, at every read level', () => {
   for (const level of ['none', 'weak', 'linearizable', 'strong'] as const) {
-    const standing = { isReady: false, damaged: false, isWitness: true };
-    const { clock, ended } = read(level, standing);
+    const state = { isReady: false, damaged: false, isWitness: true };
+    const { clock, ended } = read(level, state);
     clock.advance(500);
     assert.deepEqual(ended, [], 'the read waits for the witness to transfer leadership');
     clock.advance(600);

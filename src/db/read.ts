@@ -32,34 +32,34 @@ import {
   transactionEnded,
   type TransactionLimits,
 } from './open-transactions.ts';
-import { errorOf, isPassing } from './outcome-errors.ts';
+import { errorOf, isLeaderChanging } from './outcome-errors.ts';
 import type { Ask, Questions } from './questions.ts';
 import { NO_BOUNDS, type ReadRequest } from './request.ts';
 import { tryAgain } from './try-again.ts';
-import { refusesWait } from './waiting.ts';
+import { rejectIfOverloaded } from './waiting.ts';
 import type { WrittenReply } from './write.ts';
 
 /**
  * Maximum wait for a read's `minIndex` to be applied. A longer wait means that the node is
  * disconnected or the index is invalid.
  */
-const NEW_ENOUGH_MS = 30_000;
+const MIN_INDEX_WAIT_MS = 30_000;
 
 /** The engine that answers reads from this node's data. */
 export interface ReadEngine {
-  /** The group that is replacing this database, or 0. */
+  /** The id of the group that is replacing this database, or 0 if there is none. */
   readonly closedBy: GroupId;
   /** Starts a read. Returns a function that cancels it. */
   query(request: EngineRead, settle: Settle<Uint8Array>): () => void;
   /**
-   * Pins the committed state for a read transaction. `share` is the fraction of the limit on pinned
-   * states that the caller may use.
+   * Pins a snapshot of the committed data for a read transaction. Only a limited number of
+   * snapshots can be pinned, and `share` is the fraction of that limit that the caller may use.
    * @throws {QuorliteError} `overloaded`
    */
   keep(share?: number): KeptState;
 }
 
-/** A read transaction's pinned state, and its client's table rights when it began. */
+/** A read transaction: the snapshot that it reads, and the client's table rights at its start. */
 interface ReadTransaction {
   readonly kept: KeptState;
   readonly rights: TableRights | undefined;
@@ -71,16 +71,19 @@ interface Deadlines {
   readonly leaderDeadline: number;
 }
 
-/** The fraction of the pinned-state limit available to clients with per-table rights. */
+/**
+ * Clients that are restricted to certain tables may use only this fraction of the limit on pinned
+ * snapshots, so that they cannot lock out other clients.
+ */
 const SHARE_WITH_RIGHTS = 0.5;
 
-/** A read for the engine. */
+/** A read request as it is passed to the local SQL engine. */
 export interface EngineRead {
   readonly work: Work;
   /** Timeout per statement; 0 for none. */
   readonly statementTimeoutMs: number;
   readonly timeoutMs: number;
-  /** The pinned state to read; null for the latest committed state. */
+  /** The pinned snapshot to read from, or null to read the latest committed data. */
   readonly at: KeptState | null;
   readonly channel?: SharedArrayBuffer | undefined;
 }
@@ -133,7 +136,7 @@ export class Reading {
 
   #begin(request: ReadRequest, open: OpenRead): void {
     if (request.transaction !== undefined) {
-      this.#goOn(request, request.transaction, open);
+      this.#continueTransaction(request, request.transaction, open);
       return;
     }
     const { replica } = this.#options;
@@ -145,7 +148,8 @@ export class Reading {
     const deadline = now + request.timeoutMs;
     const leaderDeadline = now + this.#options.leaderPatienceMs;
     if (replica.isWitness || replica.isOutside) {
-      // Staleness bounds are not forwarded, so upgrade `none` to a level that satisfies them all.
+      // This node has no data, so it forwards the read. A forwarded read cannot carry staleness
+      // limits, so upgrade level `none` to `linearizable`, which satisfies any limit.
       const level = request.level === 'none' ? 'linearizable' : request.level;
       this.#onLeader({ ...request, level }, deadline, leaderDeadline, open);
       return;
@@ -164,7 +168,7 @@ export class Reading {
   }
 
   /** Continues a read transaction on the node that holds it. */
-  #goOn(request: ReadRequest, name: string, open: OpenRead): void {
+  #continueTransaction(request: ReadRequest, name: string, open: OpenRead): void {
     const { clock } = this.#options;
     const self = this.#options.self();
     const deadline = clock.now() + request.timeoutMs;
@@ -178,8 +182,9 @@ export class Reading {
       if (request.mayStayOpen !== true) this.#kept.abandon(name);
       open.reject(held);
     } else if (!isDeepStrictEqual(held.state.rights, request.work.rights)) {
-      // The new rights use current table names, which may differ from those in the pinned state.
-      this.#letGo(held);
+      // The client's rights have changed, so end the transaction. The new rights cannot be checked
+      // against its old snapshot, because tables may have been renamed since.
+      this.#endTransaction(held);
       open.reject(transactionEnded('its client now has different rights'));
     } else
       this.#answer(request, { deadline: Math.min(deadline, held.endsAt), index: 0 }, held, open);
@@ -188,7 +193,7 @@ export class Reading {
   /** Waits until `minIndex` is applied on this node, then starts the read. */
   #whenNewEnough(request: ReadRequest, open: OpenRead): void {
     const { replica, clock } = this.#options;
-    if (refusesWait(replica, open)) return;
+    if (rejectIfOverloaded(replica, open)) return;
     const { minIndex, timeoutMs } = request;
     const deadline = clock.now() + timeoutMs;
     const endWait = replica.whenApplied(minIndex, () => {
@@ -200,7 +205,7 @@ export class Reading {
       endWait();
       timer.cancel();
     };
-    const timer = clock.after(Math.min(timeoutMs, NEW_ENOUGH_MS), () => {
+    const timer = clock.after(Math.min(timeoutMs, MIN_INDEX_WAIT_MS), () => {
       endWait();
       const text =
         'stale read: this node has applied log entry ' +
@@ -216,7 +221,8 @@ export class Reading {
       this.#linearizable({ ...request, level: 'linearizable' }, deadline, open);
       return;
     }
-    // A chain has no heartbeats, so its freshness limit always applies to the age of the data.
+    // Skip the leader contact check for a chain, which has no heartbeats. For a chain, the age of
+    // the data is checked below instead.
     if (bound > 0 && !replica.isChain && this.#options.leaderContactAgeMs() > bound) {
       open.reject(new QuorliteError('stale-read', 'stale read'));
       return;
@@ -225,7 +231,7 @@ export class Reading {
     else this.#local(request, deadline, 0, open);
   }
 
-  /** Reads a state that includes everything committed at least `freshnessMs` ago. */
+  /** Runs a read that must see every write committed at least `freshnessMs` ago. */
   #fresh(request: ReadRequest, deadline: number, open: OpenRead): void {
     const { clock, replica, leaderPatienceMs } = this.#options;
     const now = clock.now();
@@ -233,7 +239,7 @@ export class Reading {
       this.#local(request, deadline, 0, open);
       return;
     }
-    if (refusesWait(replica, open)) return;
+    if (rejectIfOverloaded(replica, open)) return;
     open.endWait = replica.read(Math.min(deadline, now + leaderPatienceMs), ({ kind }) => {
       if (kind === 'ready') {
         this.#completeMs = Math.max(this.#completeMs, now);
@@ -243,7 +249,7 @@ export class Reading {
   }
 
   #linearizable(request: ReadRequest, deadline: number, open: OpenRead): void {
-    if (refusesWait(this.#options.replica, open)) return;
+    if (rejectIfOverloaded(this.#options.replica, open)) return;
     open.endWait = this.#options.replica.read(deadline, (outcome) => {
       switch (outcome.kind) {
         case 'ready':
@@ -284,7 +290,10 @@ export class Reading {
     }
   }
 
-  /** Every member of a chain answers from its own data. Other nodes ask one of the members. */
+  /**
+   * Runs a read on a chain. A chain member reads its own data; any other node forwards the read to
+   * a random member.
+   */
   #onMember(request: ReadRequest, until: Deadlines, open: OpenRead): void {
     const { replica, random } = this.#options;
     const { voters } = replica.core.config;
@@ -300,7 +309,7 @@ export class Reading {
       deadline,
       done: (outcome) => {
         if (outcome.kind === 'applied') this.#local(request, deadline, outcome.index, open);
-        else if (isPassing(outcome) && request.forward)
+        else if (isLeaderChanging(outcome) && request.forward)
           this.#wait(request, deadline, leaderDeadline, open);
         else open.reject(errorOf(outcome));
       },
@@ -317,7 +326,8 @@ export class Reading {
     open.endWait = questions.ask(question, (answer) => {
       if (open.isOver) return;
       if (answer.kind !== 'answered') {
-        // Reads are safe to retry, but a transaction's state exists only on that node.
+        // A standalone read can be retried elsewhere. A read in a transaction cannot, because the
+        // transaction exists only on the unreachable node.
         if (transaction !== null)
           open.reject(transactionEnded(`it is open on node ${leader}, which cannot be reached`));
         else this.#wait(request, until.deadline, until.leaderDeadline, open);
@@ -346,7 +356,7 @@ export class Reading {
       else open.reject(new QuorliteError('no-leader', 'leader not found'));
       return;
     }
-    if (refusesWait(this.#options.replica, open)) return;
+    if (rejectIfOverloaded(this.#options.replica, open)) return;
     open.endWait = tryAgain(this.#options, () => {
       this.#onLeader(request, deadline, leaderDeadline, open);
     });
@@ -392,20 +402,20 @@ export class Reading {
         resolve: (body) => {
           durations.observe(clock.now() - since);
           const staysOpen = held !== null && mayStayOpen;
-          if (!staysOpen) this.#letGo(held);
+          if (!staysOpen) this.#endTransaction(held);
           const transaction = staysOpen ? this.#kept.keep(held) : null;
           open.resolve({ body, index, transaction, servedBy: null });
         },
         reject: (error) => {
-          this.#letGo(held);
+          this.#endTransaction(held);
           open.reject(error);
         },
       },
     );
   }
 
-  /** Ends a read transaction and releases its pinned state. */
-  #letGo(held: HeldTransaction<ReadTransaction> | null): void {
+  /** Ends a read transaction and releases its snapshot. */
+  #endTransaction(held: HeldTransaction<ReadTransaction> | null): void {
     if (held === null) return;
     this.#kept.end(held, 'an earlier request ended it');
     held.state.kept.release();

@@ -27,7 +27,7 @@ test('execute() and query() reject a request over a limit before running it', as
     await assert.rejects(database.query({ ...NO_BOUNDS, ...common, level }), refusal);
 });
 
-test('execute() refuses large requests when many are under way, never small ones', async () => {
+test('execute() at its memory limit rejects large requests but accepts small ones', async () => {
   const waiting: Settle<WrittenReply>[] = [];
   const writes = { write: (_: unknown, settle: Settle<WrittenReply>) => waiting.push(settle) };
   const parts = { writes, clock: new ManualClock() } as unknown as DatabaseParts;

@@ -42,7 +42,10 @@ import type { Writes, WrittenReply } from './write.ts';
 
 const NESTED = 'Cannot start a transaction within a transaction: use SAVEPOINT and RELEASE';
 
-/** Timeout for catching up before a copy, which must include all acknowledged writes. */
+/**
+ * How long this node may take to catch up with the leader before it copies the database. The copy
+ * must include all acknowledged writes.
+ */
 const COPY_MS = 30_000;
 
 /** Timeout for ending an abandoned transaction. */
@@ -53,11 +56,11 @@ const NO_WORK: Work = { ...ROLLBACK, statements: [] };
  * Limit on the total size of pending requests, which stay in memory while a transaction or a long
  * write blocks them.
  */
-const UNDER_WAY_BYTES_MAX = 32 * WORK_BYTES_MAX;
+const PENDING_BYTES_MAX = 32 * WORK_BYTES_MAX;
 
 /**
- * Bytes per request that do not count towards `UNDER_WAY_BYTES_MAX`, so that a COMMIT or ROLLBACK
- * is always accepted.
+ * This many bytes of each request are exempt from the limit on pending bytes, so that small
+ * requests such as COMMIT and ROLLBACK are always accepted.
  */
 const UNCOUNTED_BYTES = 65_536;
 
@@ -90,7 +93,7 @@ export interface DatabaseParts {
   readonly closing: Closing;
   readonly onlyReads: GroupDatabase['onlyReads'];
   readonly connected: () => readonly PeerView[];
-  /** False while the state of this node is not usable. */
+  /** Returns false while the local replica cannot be used, for example because it is damaged. */
   readonly usable: () => boolean;
   readonly status: () => DatabaseStatus;
 }
@@ -98,7 +101,7 @@ export interface DatabaseParts {
 /** A replicated database on this node. All client protocols use this class. */
 export class ReplicatedDatabase implements GroupDatabase {
   readonly #parts: DatabaseParts;
-  /** The bytes of pending requests that count towards `UNDER_WAY_BYTES_MAX`. */
+  /** The bytes of pending requests that count towards `PENDING_BYTES_MAX`. */
   #bytes = 0;
 
   constructor(parts: DatabaseParts) {
@@ -143,7 +146,7 @@ export class ReplicatedDatabase implements GroupDatabase {
     const ended = onlyReads(transaction)
       ? this.query({ ...NO_BOUNDS, ...common, work: NO_WORK, level: 'none' })
       : this.execute({ ...common, work: ROLLBACK });
-    // On failure, the transaction's timeout ends it anyway.
+    // Ignore a failure, because the transaction will time out anyway.
     ended.catch(() => {});
   }
 
@@ -154,7 +157,8 @@ export class ReplicatedDatabase implements GroupDatabase {
   leader(): NodeView | null {
     const { leader } = this.#parts.replica.leadership;
     const views = this.#views();
-    // Report no leader until this node is in its own member list, which is incomplete till then.
+    // A joining node has an incomplete member list until the list includes the node itself. Report
+    // no leader until then.
     const isMember = views.some(({ id }) => id === this.#parts.self().id);
     return (isMember ? views.find(({ id }) => id === leader) : null) ?? null;
   }
@@ -213,7 +217,7 @@ export class ReplicatedDatabase implements GroupDatabase {
     if (this.#parts.replica.isWitness) throw noData(this.leader());
     if (this.#parts.replica.isOutside) throw outsideChain(this.#parts.replica);
     const read = { ...NO_BOUNDS, work: NO_WORK, level, timeoutMs, forward: false } as const;
-    // An empty read brings the local data up to the requested consistency level.
+    // Run an empty read first. It waits until the local data meets the consistency level.
     const { servedBy } = await this.query(reader === undefined ? read : { ...read, reader });
     return { ...(await beginBackup(this.#parts.backup, request)), servedBy };
   }
@@ -268,7 +272,7 @@ export class ReplicatedDatabase implements GroupDatabase {
   #answer(work: Work, run: (settle: Settle<WrittenReply>) => void): Promise<Reply> {
     return new Promise((resolve, reject) => {
       const bytes = Math.max(0, checkWork(work) - UNCOUNTED_BYTES);
-      if (bytes > 0 && this.#bytes + bytes > UNDER_WAY_BYTES_MAX) {
+      if (bytes > 0 && this.#bytes + bytes > PENDING_BYTES_MAX) {
         const text = `too many large requests are in progress (${this.#bytes} bytes in total)`;
         throw new QuorliteError('overloaded', `${text}, try again later`);
       }

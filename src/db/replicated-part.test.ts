@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { EMPTY_CONFIG } from '../raft/config-codec.ts';
 import { replicatedPart } from './replicated-part.ts';
 
-/** Calls `replicatedPart` for the voters `ids`, where `w` is a witness. */
-function partOf(ids: string, have: string, connected: string): number {
+/** Calls `replicatedPart`. Each letter in the arguments is a node id, and `w` is a witness. */
+function fractionOf(ids: string, have: string, connected: string): number {
   const members = Array.from(ids, (id) => {
     const role = id === 'w' ? ('witness' as const) : ('voter' as const);
     return { id, incarnation: id, peerAddress: '', clientAddress: '', role, zone: '' };
@@ -13,18 +13,18 @@ function partOf(ids: string, have: string, connected: string): number {
   const config = { ...EMPTY_CONFIG, voters: Array.from(ids), members };
   return replicatedPart(config, {
     has: (id) => have.includes(id),
-    isThere: (id) => connected.includes(id),
+    isConnected: (id) => connected.includes(id),
   });
 }
 
-test('replicatedPart() counts voters that have everything', () => {
-  assert.equal(partOf('abc', 'a', 'bc'), 1 / 3);
-  assert.equal(partOf('abc', 'ab', 'bc'), 2 / 3);
-  assert.equal(partOf('abc', 'abc', ''), 1);
+test('replicatedPart() counts voters that have the whole log', () => {
+  assert.equal(fractionOf('abc', 'a', 'bc'), 1 / 3);
+  assert.equal(fractionOf('abc', 'ab', 'bc'), 2 / 3);
+  assert.equal(fractionOf('abc', 'abc', ''), 1);
 });
 
 test('replicatedPart() counts a witness only if no data node is still catching up', () => {
-  assert.equal(partOf('abw', 'aw', 'bw'), 1 / 3);
-  assert.equal(partOf('abw', 'aw', 'w'), 2 / 3);
-  assert.equal(partOf('abw', 'abw', 'bw'), 1);
+  assert.equal(fractionOf('abw', 'aw', 'bw'), 1 / 3);
+  assert.equal(fractionOf('abw', 'aw', 'w'), 2 / 3);
+  assert.equal(fractionOf('abw', 'abw', 'bw'), 1);
 });

@@ -6,7 +6,7 @@ export interface ReplicationView {
   /** Whether the member has the whole log. */
   has(id: NodeId): boolean;
   /** Whether the member is connected. */
-  isThere(id: NodeId): boolean;
+  isConnected(id: NodeId): boolean;
 }
 
 /**
@@ -14,7 +14,7 @@ export interface ReplicationView {
  * counts only if no connected data node is still catching up.
  */
 export function replicatedPart({ members, voters }: Config, view: ReplicationView): number {
-  const isWaitedFor = (id: NodeId): boolean => view.isThere(id) && !view.has(id);
+  const isWaitedFor = (id: NodeId): boolean => view.isConnected(id) && !view.has(id);
   const voting = members.filter(({ id }) => voters.includes(id));
   const isMissing = voting.some(({ id, role }) => role !== 'witness' && isWaitedFor(id));
   const have = voting.filter(({ id, role }) => (role === 'witness' ? !isMissing : view.has(id)));

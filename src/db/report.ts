@@ -7,26 +7,27 @@ import type { Role } from '../raft/effects.ts';
 import type { Measures } from '../replica/measures.ts';
 import type { Replica } from '../replica/replica.ts';
 
-/** Maximum number of databases in a report. A node may have a thousand in memory. */
+/** Maximum number of databases in a metrics report. A node may have a thousand loaded. */
 export const REPORTED_MAX = 100;
 
-/** The metrics of a node. Counters start at zero with the process. */
+/** The metrics of a node. Counters are reset when the process restarts. */
 export interface NodeReport {
   readonly measures: Measures;
   readonly syncs: Histogram;
   /** Total size of the journal files. */
   readonly journalBytes: number;
   readonly diskFreeBytes: number;
-  /** Writes are refused, because the disk is full. */
+  /** Whether writes are being rejected because the disk is full. */
   readonly diskLow: boolean;
   /** The number of worker threads in use. */
   readonly threads: number;
-  /** The number of cluster members, and of peers connected to this node. */
+  /** The number of cluster members. */
   readonly members: number;
+  /** The number of peers that are connected to this node. */
   readonly connected: number;
-  /** Requests to other nodes that await a response. */
+  /** The number of requests to other nodes that are awaiting a response. */
   readonly calls: number;
-  /** The number of peer connections that replaced a closed one. */
+  /** The number of times that a connection to a peer was re-established. */
   readonly renewals: number;
   /** Whether the node started with existing data. */
   readonly hadData: boolean;
@@ -34,7 +35,7 @@ export interface NodeReport {
   readonly databasesAwake: number;
   /** Metrics of the databases in memory, at most `REPORTED_MAX`. */
   readonly awake: readonly DatabaseReport[];
-  /** The number of members that each chain lacks; at most `REPORTED_MAX`, the worst first. */
+  /** How many members each chain is missing. Lists up to `REPORTED_MAX` chains, worst first. */
   readonly chains: readonly { readonly name: string; readonly missing: number }[];
 }
 
@@ -52,8 +53,9 @@ export interface DatabaseReport {
   readonly logBytes: number;
   readonly elections: number;
   readonly leaderChanges: number;
-  /** The number of pending writes, and of requests waiting for a leader or an entry. */
+  /** The number of pending writes. */
   readonly writesWaiting: number;
+  /** The number of requests that are waiting for a leader or for a log entry to be applied. */
   readonly requestsWaiting: number;
   /** How many entries each follower is behind. Empty unless this node is the leader. */
   readonly behind: readonly { readonly member: NodeId; readonly entries: number }[];
@@ -63,11 +65,9 @@ export interface DatabaseReport {
 export interface BackupCounts {
   readonly stored: number;
   readonly failed: number;
-  /**
-   * Backups skipped because the same data was already backed up, by this process (`unchanged`) or
-   * by another one (`known`).
-   */
+  /** The number of backups skipped because this process had already backed up the same data. */
   readonly unchanged: number;
+  /** The number of backups skipped because another process had already backed up the same data. */
   readonly known: number;
 }
 
@@ -76,7 +76,7 @@ export interface ReportParts {
   readonly node: OpenedNode;
   readonly machines: ReadonlyMap<GroupId, DatabaseMachine>;
   readonly slots: ThreadSlots;
-  /** Group and name of the databases; the most important first. */
+  /** The group id and name of each database. If the report is full, the last ones are omitted. */
   readonly names: readonly (readonly [GroupId, string])[];
 }
 

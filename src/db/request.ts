@@ -8,16 +8,20 @@ import type { Work } from '../command/command.ts';
 import type { RequestKey } from '../command/request-key.ts';
 import type { SqliteFacts } from '../machine/shared-sqlite.ts';
 
-/** Statements that may write. */
+/** A request to run statements that may modify the database. */
 export interface WriteRequest {
   readonly work: Work;
-  /** On expiry the error is `timeout` if the write had not started, else `unknown-outcome`. */
+  /**
+   * The request's timeout. When it expires, the error code is `timeout` if the write had not
+   * started, and `unknown-outcome` otherwise.
+   */
   readonly timeoutMs: number;
   /** Whether a follower forwards the write to the leader. If false, it fails with `not-leader`. */
   readonly forward: boolean;
   /**
-   * With `head`, a chain responds once the write is on its head's disk. Reads may not see it yet,
-   * and it is lost if the head fails. By default, and with Raft, the response follows the commit.
+   * When a chain acknowledges the write. With `head`, it responds once the write is on the first
+   * node's disk. Reads may not see the write yet, and it is lost if that node fails. By default,
+   * and always with Raft, the response is sent after the commit.
    */
   readonly acknowledge?: 'head' | 'tail' | undefined;
   /** The token of the transaction to continue, taken from the previous reply. */
@@ -27,8 +31,9 @@ export interface WriteRequest {
   /** Idempotency key. Requests with the same key are executed once, and all get the first reply. */
   readonly key?: RequestKey;
   /**
-   * Signals that the client disconnected. The running statement is then interrupted, but only if
-   * that rolls back nothing except a transaction that would have stayed open.
+   * Signals that the client disconnected. The running statement is then interrupted, but only if it
+   * is part of a transaction that this request would have left open. Other writes run to
+   * completion.
    */
   readonly reader?: Reader | undefined;
 }
@@ -38,13 +43,16 @@ export interface ReadBounds {
   /** Timeout per statement; 0 for none. */
   readonly statementTimeoutMs: number;
   /**
-   * With level `none`: fail with `stale-read` if the last contact with a leader is older than this.
-   * 0 means no limit.
+   * Applies to read level `none`. The read fails with `stale-read` if the node has not heard from a
+   * leader for this long. 0 means no limit.
    */
   readonly freshnessMs: number;
-  /** Whether `freshnessMs` also limits the data's age, since a connected follower can lag. */
+  /**
+   * If true, the data itself must be no older than `freshnessMs`. Recent contact with the leader
+   * does not guarantee that, because a connected follower can still lag.
+   */
   readonly isFreshnessStrict: boolean;
-  /** With level `none`: the maximum number of committed entries that the result may lack. */
+  /** For read level `none`, how many committed log entries the local data may be behind. */
   readonly maxLag?: number | undefined;
   /** The read waits until this log index is applied; 0 for no wait. */
   readonly minIndex: number;
@@ -58,23 +66,24 @@ export const NO_BOUNDS: ReadBounds = {
   minIndex: 0,
 };
 
-/** Statements that only read; a write among them gets an error as its result. */
+/** A request to run read-only statements. A statement that writes gets an error as its result. */
 export interface ReadRequest extends ReadBounds {
   /** Signals that the client disconnected, which cancels the read. */
   readonly reader?: Reader;
   /**
-   * A channel for streaming rows (machine/piece-channel.ts); the reply's body then holds only the
-   * rest. Used only for local reads, at levels `none` and `linearizable`.
+   * A shared buffer through which rows are streamed (see machine/piece-channel.ts). The reply's
+   * body then holds only the final chunk. Used only for local reads, at levels `none` and
+   * `linearizable`.
    */
   readonly channel?: SharedArrayBuffer;
   readonly work: Work;
   readonly level: ReadLevel;
-  /** Timeout of the whole request, including any wait for an index. */
+  /** Timeout of the whole request, including the time spent waiting for this node to catch up. */
   readonly timeoutMs: number;
   readonly forward: boolean;
   /** The token of the read transaction to continue, taken from the previous reply. */
   readonly transaction?: string;
-  /** Whether to keep this read's state as a transaction for further reads. */
+  /** Whether to leave a read transaction open, so that later reads see the same snapshot. */
   readonly mayStayOpen?: boolean;
 }
 
@@ -82,7 +91,7 @@ export interface ReadRequest extends ReadBounds {
 export interface Reply {
   /** The elements of the results array, comma-joined, without brackets. */
   readonly body: Uint8Array;
-  /** The log index of the write, or that of a linearizable or strong read; else 0. */
+  /** The log index at which the request ran. It is 0 for reads at levels `none` and `weak`. */
   readonly index: number;
   /** The client address of the node that executed the request. */
   readonly servedBy: Address;
@@ -95,7 +104,10 @@ export interface BackupRequest {
   readonly content: BackupContent;
   /** `linearizable` includes all acknowledged writes; `none` uses this node's current data. */
   readonly level: 'linearizable' | 'none';
-  /** Timeout for catching up as `level` requires. It does not limit the backup itself. */
+  /**
+   * How long the node may take to catch up before the backup starts. The backup itself has no time
+   * limit.
+   */
   readonly timeoutMs: number;
   /** Signals that the client disconnected, which cancels the backup. */
   readonly reader?: Reader;
@@ -108,8 +120,8 @@ export interface Backup {
   /** The client address of the node that makes the backup. */
   readonly servedBy: Address;
   /**
-   * The backup file as a stream, which the caller must consume or destroy. It fails if the node can
-   * no longer retain the state being copied.
+   * The backup file as a stream, which the caller must consume or destroy. The stream fails if the
+   * node has to release the snapshot that is being copied.
    */
   readonly pieces: Readable;
 }
@@ -126,7 +138,7 @@ export interface NodeView {
   readonly version: string;
   /** The round-trip time of a ping; 0 if the node is unreachable. */
   readonly roundTripMs: number;
-  /** The last entry that it has applied; missing if it was not asked or did not answer. */
+  /** The node's last applied log index. Absent if the node was not pinged or did not respond. */
   readonly appliedIndex?: number;
   /** Why the node is unreachable; empty if it is reachable. */
   readonly error: string;
@@ -142,11 +154,11 @@ export interface Readiness {
   readonly caughtUp: boolean;
 }
 
-/** One node's state at a common index, for `quorlite verify`. */
+/** One node's database checksum, which `quorlite verify` compares with those of the other nodes. */
 export interface NodeChecksum {
   readonly id: NodeId;
   readonly clientAddress: Address;
-  /** The state's hash, or null if it is unavailable; `error` then has the reason. */
+  /** The checksum, or null if the node could not provide one. `error` then gives the reason. */
   readonly hash: string | null;
   readonly error: string | null;
 }
@@ -179,7 +191,7 @@ export interface DatabaseStatus {
   readonly directory: string;
   readonly databasePath: string;
   readonly databaseBytes: number;
-  /** The newest entry that changed the database; 0 while it is not in memory. */
+  /** The index of the last log entry that changed the database, or 0 if it is not loaded. */
   readonly changedIndex: number;
   readonly walBytes: number;
   readonly sqlite: SqliteFacts;
@@ -187,7 +199,8 @@ export interface DatabaseStatus {
   readonly heartbeatIntervalMs: number;
   readonly syncMsMean: number;
   readonly diskLow: boolean;
-  /** The number of databases on this node, and how many of them are in memory. */
+  /** The number of databases on this node. */
   readonly databases: number;
+  /** The number of databases that are loaded in memory. */
   readonly databasesAwake: number;
 }

@@ -8,7 +8,7 @@ import type { DatabaseStatus } from './request.ts';
 /** The state machine's fields that appear in the status. */
 export interface MachineView {
   readonly sqlite: SqliteFacts;
-  /** Bytes of the newest committed state. */
+  /** The size of the database as of the latest commit. */
   readonly bytes: number;
   /** The index of the last entry that changed the database. */
   readonly changedIndex: Index;

@@ -11,10 +11,10 @@ import { Verification, type Verified } from './verify.ts';
 
 const NOT_SENT: Answer = { kind: 'not-sent', reason: 'n2 is not connected' };
 const LOST: Answer = { kind: 'lost', reason: 'The connection to n2 ended' };
-const TOLD: Answer = { kind: 'answered', error: null, body: encodeText('ab') };
+const ANSWERED: Answer = { kind: 'answered', error: null, body: encodeText('ab') };
 
 /** A scenario in which n1 compares itself with n2. */
-interface Scene {
+interface Scenario {
   /** The responses of n2, in order. The last one repeats. */
   readonly answers: readonly Answer[];
   readonly full?: boolean;
@@ -23,7 +23,7 @@ interface Scene {
 }
 
 /** Runs a comparison on n1. Returns its result, its duration and the requests to n2. */
-function verify({ answers, full = false, damaged = false }: Scene): {
+function verify({ answers, full = false, damaged = false }: Scenario): {
   readonly nodes: readonly (readonly [id: string, hash: string | null, error: string | null])[];
   readonly atMs: number;
   readonly topics: readonly number[];
@@ -90,7 +90,7 @@ function verify({ answers, full = false, damaged = false }: Scene): {
 }
 
 test('verify() retries a node that is briefly disconnected', () => {
-  const { nodes, atMs } = verify({ answers: [NOT_SENT, LOST, NOT_SENT, TOLD] });
+  const { nodes, atMs } = verify({ answers: [NOT_SENT, LOST, NOT_SENT, ANSWERED] });
   assert.deepEqual(nodes, [
     ['n1', 'ab', null],
     ['n2', 'ab', null],

@@ -29,9 +29,9 @@ export interface Verified {
 export interface VerifiableMachine {
   /** Returns the digest of all entries up to `index`, or null if it is no longer kept. */
   digestAt(index: number): string | null;
-  /** Makes all nodes pin their state at the next log entry, so that `contentHash` can read it. */
+  /** Makes every node keep a snapshot at the next log entry, for `contentHash` to read later. */
   holdNext(): void;
-  /** Reads the state that was pinned at `index` from disk, and hashes it. */
+  /** Reads from disk the snapshot that was kept at log index `index`, and hashes it. */
   contentHash(index: number, settle: Settle<string>): void;
 }
 
@@ -89,7 +89,7 @@ export class Verification {
     else this.#current(deadline, at);
   }
 
-  /** Resolves with an index that covers all committed entries. */
+  /** Resolves with a log index that is at least the current commit index. */
   #current(deadline: number, settle: Settle<number>): void {
     this.#options.replica.read(deadline, (outcome) => {
       if (outcome.kind === 'ready') settle.resolve(outcome.index);
@@ -99,7 +99,10 @@ export class Verification {
     });
   }
 
-  /** Has the leader log an entry at which all nodes pin their state. Resolves with its index. */
+  /**
+   * Asks the leader to append a log entry that makes every node keep a snapshot. Resolves with the
+   * index of that entry.
+   */
   #hold(deadline: number, settle: Settle<number>): void {
     const { replica, machine, questions, clock } = this.#options;
     const { leader } = replica.leadership;
@@ -143,26 +146,26 @@ export class Verification {
     });
   }
 
-  #gather(members: readonly Member[], asked: Asked, settle: Settle<Verified>): void {
-    const { index, deadline } = asked;
-    const patience = Math.min(deadline, this.#options.clock.now() + RECONNECT_MS);
-    const said: NodeChecksum[] = [];
-    let owed = members.length;
-    if (owed === 0) settle.resolve({ index, nodes: said });
+  #gather(members: readonly Member[], request: HashRequest, settle: Settle<Verified>): void {
+    const { index, deadline } = request;
+    const retryDeadline = Math.min(deadline, this.#options.clock.now() + RECONNECT_MS);
+    const checksums: NodeChecksum[] = [];
+    let pending = members.length;
+    if (pending === 0) settle.resolve({ index, nodes: checksums });
     members.forEach((member, at) => {
-      this.#hashOf(member, { ...asked, patience }, ({ hash, error }) => {
+      this.#hashOf(member, { ...request, retryDeadline }, ({ hash, error }) => {
         const { id, clientAddress } = member;
-        said[at] = { id, clientAddress, hash, error };
-        if (--owed === 0) settle.resolve({ index, nodes: said });
+        checksums[at] = { id, clientAddress, hash, error };
+        if (--pending === 0) settle.resolve({ index, nodes: checksums });
       });
     });
   }
 
-  #hashOf(member: Member, asked: Asking, done: (said: Said) => void): void {
-    const { index, deadline, full, patience } = asked;
+  #hashOf(member: Member, request: RetriedHashRequest, done: (result: HashResult) => void): void {
+    const { index, deadline, full, retryDeadline } = request;
     const { self, questions, clock } = this.#options;
     if (member.id === self()) {
-      this.#own(asked, {
+      this.#own(request, {
         resolve: (hash) => {
           done({ hash, error: null });
         },
@@ -180,10 +183,10 @@ export class Verification {
       .copy();
     questions.ask({ to: member.id, topic: TOPIC.digest, body, timeoutMs }, (answer) => {
       if (answer.kind !== 'answered') {
-        if (clock.now() >= patience) done({ hash: null, error: answer.reason });
+        if (clock.now() >= retryDeadline) done({ hash: null, error: answer.reason });
         else {
           clock.after(RETRY_MS, () => {
-            this.#hashOf(member, asked, done);
+            this.#hashOf(member, request, done);
           });
         }
       } else if (answer.error !== null) done({ hash: null, error: answer.error });
@@ -214,7 +217,7 @@ export class Verification {
   }
 
   /** Resolves with this node's hash at `index`, once that index is applied. */
-  #own({ index, deadline, full }: Asked, settle: Settle<string>): void {
+  #own({ index, deadline, full }: HashRequest, settle: Settle<string>): void {
     const { replica, machine, clock } = this.#options;
     let open = true;
     const timer = clock.after(deadline - clock.now(), () => {
@@ -241,16 +244,16 @@ export class Verification {
 }
 
 /** The parameters of a hash request. */
-interface Asked {
+interface HashRequest {
   readonly index: number;
   readonly deadline: number;
   readonly full: boolean;
 }
 
 /** A hash request that is retried while its target is disconnected. */
-interface Asking extends Asked {
+interface RetriedHashRequest extends HashRequest {
   /** The time at which retries stop. */
-  readonly patience: number;
+  readonly retryDeadline: number;
 }
 
-type Said = Pick<NodeChecksum, 'hash' | 'error'>;
+type HashResult = Pick<NodeChecksum, 'hash' | 'error'>;

@@ -3,13 +3,14 @@ import type { Settle } from '../base/settle.ts';
 import type { Replica } from '../replica/replica.ts';
 
 /**
- * Maximum number of requests waiting for a leader or an entry. This leaves a quarter of the node's
- * request limit (`inFlightMax`) for requests that do not have to wait.
+ * Maximum number of requests that may wait for a leader or for a log entry to be applied. It is
+ * three quarters of the node's limit on concurrent requests, which leaves room for requests that
+ * can be answered immediately.
  */
 export const WAITING_MAX = 3_072;
 
 /** Rejects a request and returns true if too many requests are already waiting. */
-export function refusesWait(
+export function rejectIfOverloaded(
   { waiting }: Pick<Replica, 'waiting'>,
   settle: Pick<Settle<never>, 'reject'>,
 ): boolean {

@@ -11,11 +11,14 @@ import { type OutgoingWrite, Writes } from './write.ts';
 const WORK = { statements: [], transaction: false, rows: false, format: 1 };
 const USED = { client: 'used', number: 0, received: 0, since: 0, digest: '' };
 
-/** Sends a write. The returned list receives its transaction name or its error. */
+/** Sends a write. Its transaction token or error code is later added to the returned list. */
 type Send = (more: Partial<OutgoingWrite>) => string[];
 
-/** Sets up a leader on which each write leaves a transaction open and keys count as used. */
-function led(known: Uint8Array | QuorliteError = NO_BYTES): {
+/**
+ * Sets up a leader on which every write leaves a transaction open. A write with an idempotency key
+ * is treated as a duplicate, and gets `known` as its result.
+ */
+function setUpLeader(known: Uint8Array | QuorliteError = NO_BYTES): {
   readonly group: TestGroup;
   readonly leader: TestNode;
   readonly send: Send;
@@ -67,8 +70,8 @@ function othersWrite(group: TestGroup, leader: TestNode): boolean {
   return others[0] === 'applied 1';
 }
 
-test('a transaction whose beginning was not confirmed in time is rolled back', () => {
-  const { group, leader, send } = led();
+test('a transaction is rolled back if its first request times out', () => {
+  const { group, leader, send } = setUpLeader();
   group.loses = ({ kind, to }: Message): boolean => kind === 'append-reply' && to === 'a';
   leader.count('y');
   const begun = begin(group, leader, send);
@@ -79,11 +82,15 @@ test('a transaction whose beginning was not confirmed in time is rolled back', (
 });
 
 for (const [how, reply, outcome] of [
-  ['another request had', new QuorliteError('invalid-request', 'used'), 'invalid-request'],
-  ['was executed before', encodeText('reply'), 'none'],
+  [
+    'was used by a different request',
+    new QuorliteError('invalid-request', 'used'),
+    'invalid-request',
+  ],
+  ['already has a stored reply', encodeText('reply'), 'none'],
 ] as const) {
-  test(`a request whose key ${how} ends its transaction`, () => {
-    const { group, leader, send } = led(reply);
+  test(`a request whose idempotency key ${how} ends its transaction`, () => {
+    const { group, leader, send } = setUpLeader(reply);
     const [transaction = null] = begin(group, leader, send);
     const outcomes = send({ transaction, key: USED });
     group.clock.settle();

@@ -76,7 +76,7 @@ function forward(
   return { ended, sent };
 }
 
-test('write() retries attempts that had no effect, until the leader deadline', () => {
+test('write() retries attempts that had no effect, until the wait for a leader times out', () => {
   assert.deepEqual(forward([NOT_SENT, NOT_LEADER]), { ended: ['no-leader'], sent: 1 });
 });
 
@@ -84,7 +84,7 @@ test('write() does not resend a write that the leader may have executed', () => 
   assert.deepEqual(forward([NOT_LEADER, LOST]), { ended: ['unknown-outcome'], sent: 2 });
 });
 
-test('write() resends a keyed write, and a later refusal leaves the outcome unknown', () => {
+test('write() with an idempotency key reports an unknown outcome if the retry is rejected', () => {
   const key = KEY;
   assert.deepEqual(forward([LOST, NOT_LEADER, FULL], { key }), {
     ended: ['unknown-outcome'],
@@ -95,7 +95,7 @@ test('write() resends a keyed write, and a later refusal leaves the outcome unkn
   assert.deepEqual(forward([FULL], { key }), { ended: ['disk-full'], sent: 1 });
 });
 
-test('write() asks the leader for the reply to a COMMIT when the transaction is over', () => {
+test('write() asks the leader whether a COMMIT succeeded if its transaction has ended', () => {
   const over: Answer = { kind: 'answered', error: 'transaction-ended: no', body: NO_BYTES };
   const given = { key: KEY, transaction: 'x@n1' };
   assert.deepEqual(forward([over, FULL], given), { ended: ['unknown-outcome'], sent: 2 });

@@ -30,10 +30,10 @@ import {
   transactionEnded,
   type TransactionLimits,
 } from './open-transactions.ts';
-import { errorOf, isPassing, notLeader, unknownOutcome } from './outcome-errors.ts';
+import { errorOf, isLeaderChanging, notLeader, unknownOutcome } from './outcome-errors.ts';
 import type { Ask, Questions } from './questions.ts';
 import { tryAgain } from './try-again.ts';
-import { refusesWait } from './waiting.ts';
+import { rejectIfOverloaded } from './waiting.ts';
 
 /** A write to be executed on the leader. */
 export interface OutgoingWrite {
@@ -48,15 +48,15 @@ export interface OutgoingWrite {
   readonly mayStayOpen: boolean;
   /** The idempotency key. If null, a repeated request is executed again. */
   readonly key: RequestKey | null;
-  /** Whether a chain responds as soon as the write is on its head's disk, before the commit. */
+  /** If true, a chain responds once its first node has the write on disk, before the commit. */
   readonly isEarly?: boolean;
   /** Signals that the client disconnected; see `WriteRequest.reader`. */
   readonly reader?: Reader | undefined;
 }
 
 /**
- * Executes statements on the newest state. Returns null if they need a worker thread (see
- * `Pending.run`), or an error if the idempotency key forbids executing them.
+ * Executes statements on the newest version of the database. Returns null if they must run on a
+ * worker thread instead, or an error if the request's idempotency key is rejected.
  */
 export type Execute = (
   work: Work,
@@ -114,7 +114,7 @@ export class Writes {
   /** Runs `write`; `settle` is called exactly once. */
   write(write: OutgoingWrite, settle: Settle<WrittenReply>): void {
     if (write.transaction !== null) {
-      this.#goOn(write, write.transaction, settle);
+      this.#continueTransaction(write, write.transaction, settle);
       return;
     }
     if (this.#replica.isLeader) {
@@ -144,11 +144,11 @@ export class Writes {
         if (command.refusal !== null) settle.reject(command.refusal);
         else if (outcome.kind === 'applied') {
           const isOver = transaction === null || transaction.state === 'none';
-          const name = isOver ? null : this.#keep(this.#open.begin(transaction));
-          settle.resolve(replyOf(outcome, name));
+          const token = isOver ? null : this.#keep(this.#open.begin(transaction));
+          settle.resolve(replyOf(outcome, token));
         } else {
           if (transaction !== null) this.#rollBack(transaction);
-          if (isPassing(outcome) && write.forward) this.#wait(write, settle);
+          if (isLeaderChanging(outcome) && write.forward) this.#wait(write, settle);
           else this.#fail(write, errorOf(outcome), settle);
         }
       },
@@ -156,18 +156,18 @@ export class Writes {
   }
 
   /** Continues a transaction on the node that holds it. */
-  #goOn(write: OutgoingWrite, name: string, settle: Settle<WrittenReply>): void {
+  #continueTransaction(write: OutgoingWrite, token: string, settle: Settle<WrittenReply>): void {
     const self = this.#self();
-    const node = nodeOf(name, self);
+    const node = nodeOf(token, self);
     if (node !== self && write.forward) {
       this.#forward(node, write, settle);
       return;
     }
-    const held = this.#open.take(name);
+    const held = this.#open.take(token);
     if (held instanceof QuorliteError) {
       // Allow a rollback with an outdated token, because the client may have lost the last reply.
-      if (isRollback(write.work)) this.#open.abandon(name);
-      this.#recall(write, held, settle);
+      if (isRollback(write.work)) this.#open.abandon(token);
+      this.#lookUpOutcome(write, held, settle);
       return;
     }
     const deadline = Math.min(write.deadline, held.endsAt);
@@ -188,7 +188,7 @@ export class Writes {
           outcome.kind === 'applied'
             ? transactionEnded('the idempotency key of the request was used before')
             : errorOf(outcome);
-        this.#recall(write, error, settle);
+        this.#lookUpOutcome(write, error, settle);
       },
     });
   }
@@ -197,7 +197,7 @@ export class Writes {
    * Handles a request on an ended transaction. If the request has an idempotency key, asks the
    * leader whether an earlier attempt committed.
    */
-  #recall(write: OutgoingWrite, error: QuorliteError, settle: Settle<WrittenReply>): void {
+  #lookUpOutcome(write: OutgoingWrite, error: QuorliteError, settle: Settle<WrittenReply>): void {
     if (write.key === null || !write.forward) {
       settle.reject(error);
       return;
@@ -208,12 +208,14 @@ export class Writes {
       { ...write, work, transaction: null, leaderDeadline },
       {
         resolve: (reply) => {
-          // If no reply was stored, this empty request used up the key, so no commit can follow.
+          // A non-empty reply is the stored result of an earlier attempt. Otherwise no attempt
+          // committed, and none can now, because this empty request has used up the idempotency
+          // key.
           if (reply.body.length > 0) settle.resolve(reply);
           else settle.reject(transactionEnded('it has ended and was rolled back'));
         },
         reject: (cause) => {
-          const text = `the transaction ended with an unknown outcome: ${cause.message}`;
+          const text = `the transaction ended, and its result is unavailable (${cause.message})`;
           const isKnown = cause.code === 'invalid-request' || cause.code === 'already-done';
           settle.reject(isKnown ? cause : unknownOutcome(text));
         },
@@ -222,8 +224,9 @@ export class Writes {
   }
 
   /**
-   * Builds the command for the leader. `refusal` is set if the idempotency key forbids execution.
-   * `isDone` is set if no worker thread was needed; in a transaction that means it did not run.
+   * Builds the command that the leader runs. After it has run, `refusal` holds the error if the
+   * idempotency key was rejected, and `isDone` tells whether it finished without a worker thread.
+   * Statements in a transaction always need that thread, so there `isDone` means they were skipped.
    */
   #commandOf(
     { work, key, mayStayOpen, reader }: OutgoingWrite,
@@ -243,7 +246,7 @@ export class Writes {
     return command;
   }
 
-  /** Returns the transaction token for the client's next request, or null after a normal end. */
+  /** Returns the token for the client's next request, or null if the transaction ended normally. */
   #keep(held: HeldTransaction<Transaction>): string | null {
     switch (held.state.state) {
       case 'none':
@@ -280,9 +283,9 @@ export class Writes {
       if (answer.kind === 'not-sent') {
         const ended = transactionEnded(`it is open on node ${leader}, which cannot be reached`);
         if (transaction === null) this.#wait(write, settle);
-        else this.#recall(write, ended, settle);
+        else this.#lookUpOutcome(write, ended, settle);
       } else if (answer.kind === 'lost') {
-        const error = unknownOutcome(`the leader (${leader}) did not answer: ${answer.reason}`);
+        const error = unknownOutcome(`the leader ${leader} did not answer (${answer.reason})`);
         this.#fail(write, error, settle);
       } else if (answer.error === null) {
         const reply = decodeForwardedReply(answer.body, write);
@@ -300,8 +303,8 @@ export class Writes {
 
   /** Handles the failure of a submitted write: retries it if that is safe, otherwise rejects. */
   #fail(write: OutgoingWrite, error: QuorliteError, settle: Settle<WrittenReply>): void {
-    if (write.transaction !== null) this.#recall(write, error, settle);
-    // Retry if the chain has too few members: often a new member is about to join.
+    if (write.transaction !== null) this.#lookUpOutcome(write, error, settle);
+    // This code means that the chain has too few members. Retry, since one may be about to join.
     else if (error.code === 'unavailable' && write.forward) this.#wait(write, settle, error);
     else if (write.key === null || !write.forward) settle.reject(error);
     else if (error.code === 'superseded') this.#wait(write, settle);
@@ -311,7 +314,8 @@ export class Writes {
         resolve: (reply) => {
           settle.resolve(reply);
         },
-        // Keep the unknown outcome: a failed retry says nothing about the first attempt.
+        // Report the original `unknown-outcome` error. Even though the retry failed, the first
+        // attempt may have been committed.
         reject: (later) => {
           settle.reject(later.code === 'already-done' ? later : error);
         },
@@ -326,7 +330,7 @@ export class Writes {
       settle.reject(reason ?? new QuorliteError('no-leader', 'leader not found'));
       return;
     }
-    if (refusesWait(this.#replica, settle)) return;
+    if (rejectIfOverloaded(this.#replica, settle)) return;
     tryAgain({ replica: this.#replica, clock: this.#clock }, () => {
       this.write(write, settle);
     });
@@ -344,7 +348,7 @@ export class Writes {
       { ...forwarded, deadline, leaderDeadline: deadline, forward: false, reader },
       {
         resolve: (reply) => {
-          // The client disconnected and will never receive the transaction token.
+          // Abort the transaction if the client disconnected, since nobody will receive its token.
           if (reader.isGone && reply.transaction !== null) this.#open.abandon(reply.transaction);
           answer(null, encodeForwardedReply(reply, forwarded));
         },

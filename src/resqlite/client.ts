@@ -10,27 +10,34 @@ import { loadService } from '../grpc/proto.ts';
 import { type ClientCommandResponse, RAFT_SERVICE } from '../serve/grpc/resqlite.ts';
 import { KEY_METADATA, MEMBERS_METADATA } from './protocol.ts';
 
-/** The pauses between five attempts on all known nodes. In total they outlast an election. */
+/**
+ * The client tries all known nodes up to five times, with these pauses between the rounds.
+ * Together, the pauses are long enough for an election to finish.
+ */
 const PAUSES_MS = [100, 400, 1500, 3000];
 const CONNECT_MS = 2000;
 /** Timeout of one call. It is longer than the server's timeout for reaching a majority. */
 const CALL_MS = 12_000;
 
 /**
- * gRPC channel options. Connections are not shared, because a shared one keeps its reconnect delay.
- * The size limit allows for malformed UTF-8, which triples the size of a result.
+ * gRPC channel options. Each channel gets its own connection, because a shared connection would
+ * inherit the reconnect backoff from earlier failures. The message size limit is generous, because
+ * replacing invalid UTF-8 bytes can triple the size of a result.
  */
 const CHANNEL = { 'grpc.use_local_subchannel_pool': 1, 'grpc.max_receive_message_length': 2 ** 23 };
 
 const RETRIED = new Set([status.FAILED_PRECONDITION, status.UNAVAILABLE, status.UNKNOWN]);
 const METHOD = must(loadService(RAFT_SERVICE)['ClientCommand'], () => 'ClientCommand is missing');
 
-/** The argument of `ClientCommand`. */
+/** The request message of the `ClientCommand` RPC. */
 export type ClientRequest = { readonly command: string } | { readonly query: string };
 
-/** Sends one request at a time to the leader, which it finds by itself. */
+/** A client that discovers the leader automatically and sends it one request at a time. */
 export class ResqliteClient {
-  /** Whether the server deduplicates by key. If not, a command must never be resent. */
+  /**
+   * Whether the server supports idempotency keys. If not, a command that may have been executed
+   * must not be resent.
+   */
   #supportsKeys = false;
   #members: readonly Address[];
   #current: { readonly address: Address; readonly client: Client } | null = null;
@@ -42,7 +49,7 @@ export class ResqliteClient {
   /**
    * Sends a request and resolves with the rows as text. Retries reuse the idempotency key.
    *
-   * @throws {QuorliteError} `sql`, `no-leader`, or `unknown-outcome` when it may have been applied
+   * @throws {QuorliteError} `sql`, `no-leader`, or `unknown-outcome` if the command may have run
    */
   async send(request: ClientRequest): Promise<string> {
     const key = newKey();

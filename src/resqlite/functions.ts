@@ -12,11 +12,17 @@ import { StatementMachine } from './statement-machine.ts';
 
 const FINGERPRINT_BYTES = 8;
 
-/** Prefixes each command with a fingerprint of the leader's SQL functions, which must match. */
+/**
+ * A `StatementMachine` with user-defined SQL functions. Each command starts with a hash of the
+ * leader's function module. A node whose module differs stops, because its data could diverge.
+ */
 export class MachineWithFunctions extends StatementMachine {
   readonly #fingerprint: Uint8Array;
 
-  /** `file`: the module with the functions, or null. @throws {QuorliteError} `configuration` */
+  /**
+   * Creates the state machine. `file` is the module that defines the SQL functions, or null.
+   * @throws {QuorliteError} `configuration`
+   */
   static async load(file: string | null): Promise<MachineWithFunctions> {
     if (file === null) return new MachineWithFunctions([], NO_BYTES);
     const functions = await loadFunctions(pathToFileURL(file).href, (all) => {
@@ -35,7 +41,7 @@ export class MachineWithFunctions extends StatementMachine {
     this.#fingerprint = createHash('sha256').update(source).digest().subarray(0, FINGERPRINT_BYTES);
   }
 
-  /** The command that executes `sql`. */
+  /** Encodes SQL text as a command for the log, prefixed with the hash of the function module. */
   commandOf(sql: string): Uint8Array {
     return Buffer.concat([this.#fingerprint, Buffer.from(sql)]);
   }
@@ -44,7 +50,7 @@ export class MachineWithFunctions extends StatementMachine {
     if (!equalBytes(command.subarray(0, FINGERPRINT_BYTES), this.#fingerprint)) {
       const reason =
         'the leader that wrote it had different SQL functions. Start all ' +
-        'nodes with the same -functions';
+        'nodes with the same -functions file';
       throw new QuorliteError('configuration', `Cannot apply entry ${context.index}: ${reason}`);
     }
     return super.apply(command.subarray(FINGERPRINT_BYTES), context);

@@ -1,13 +1,13 @@
-/** Additions to ReSqlite's protocol. A client that does not know them works all the same. */
+/** Optional extensions to ReSqlite's protocol. Clients that do not support them still work. */
 
-/** Metadata of a request: a key from `newKey`, which makes it safe to send the request again. */
+/** The gRPC request header for an idempotency key, which makes it safe to resend the request. */
 export const KEY_METADATA = 'quorlite-key';
 
-/** Metadata of a response: the addresses of all members, separated by commas. */
+/** The gRPC response header that lists the addresses of all members, separated by commas. */
 export const MEMBERS_METADATA = 'quorlite-members';
 
-/** The one command that is not SQL: `.remove host:port`. */
+/** Matches `.remove host:port`, the only command that is not SQL. */
 export const REMOVE_COMMAND: RegExp = /^\.remove\s+([^\s;]+);?$/;
 
-/** The longest SQL text of a request, a little below the largest gRPC message. */
+/** Maximum size of a request's SQL text. It is slightly below gRPC's message size limit. */
 export const SQL_BYTES_MAX = 4_000_000;

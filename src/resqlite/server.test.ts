@@ -28,7 +28,7 @@ test('a command whose reply is lost is sent again and applied once', async (t) =
   const { node } = server;
   await node.read();
   const address = node.members[0]?.address ?? '';
-  // Connections that are neither nodes nor clients are closed.
+  // The server closes connections that speak neither the peer protocol nor HTTP/2.
   for (const text of ['', 'PR', 'PRI nonsense', 'GET / HTTP/1.1\r\n\r\n']) {
     await once(
       connect(Number(address.split(':')[1]), '127.0.0.1')
@@ -51,7 +51,7 @@ test('a command whose reply is lost is sent again and applied once', async (t) =
   assert.equal(await client.send({ query: 'SELECT a FROM t' }), inserted);
 });
 
-test('a command is not sent again to a server that ignores keys', async (t) => {
+test('a command is not sent again to a server that ignores idempotency keys', async (t) => {
   const port = t.mock.fn(() => Promise.reject(LOST));
   const listener = await listenGrpc('127.0.0.1:0', { services: resqliteServices(port, logger) });
   t.after(() => listener.stop(0));

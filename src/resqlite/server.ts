@@ -20,10 +20,10 @@ import type { Outcome } from './statement-machine.ts';
 /** Maximum number of concurrent calls. Further calls are rejected. */
 const CALLS_MAX = 4096;
 
-/** Memory limit for all incomplete requests, and for all responses not yet read by clients. */
+/** Memory limit that applies separately to partly received requests and to unsent responses. */
 const BUFFERED_BYTES_MAX = 268_435_456;
 
-/** How a node is started. Its id is its address. */
+/** The options of `startServer`. There is no `id` option, because the address serves as the id. */
 export interface ServerOptions extends Omit<RaftNodeOptions, 'machine' | 'ports' | 'id'> {
   /** The path of a module with SQL functions, or null. */
   readonly functions: string | null;
@@ -96,7 +96,7 @@ async function answer(
   if (removed !== undefined) {
     await node.read();
     const ids = node.members.map(({ id }) => id);
-    // Not an error: this may be a repetition after a lost reply.
+    // An unknown member is not an error, because this may be a retry of a successful removal.
     if (!ids.includes(removed)) return [[`Not a member. The members are ${ids.join(', ')}`]];
     await node.remove(removed);
     return [];

@@ -41,7 +41,7 @@ const COMMANDS: readonly (readonly [string, RegExp])[] = [
   ['ANALYZE; VACUUM; PRAGMA integrity_check; SELECT count(*) FROM t', /"ok".*"3"/],
 ];
 
-test('StatementMachine gives equal results and bytes after queries and after a restore', () => {
+test('StatementMachine stays deterministic after local queries and after a restore', () => {
   const running = new StatementMachine();
   for (const [sql, expected] of COMMANDS) {
     const restored = new StatementMachine();
@@ -60,7 +60,7 @@ test('the example has fewer than 150 lines, as docs/raft.md says', () => {
   assert(text.split('\n').length < 150);
 });
 
-test('MachineWithFunctions runs only deterministic functions that the leader had', async () => {
+test('MachineWithFunctions needs the same deterministic functions on all nodes', async () => {
   using directory = mkdtempDisposableSync(join(tmpdir(), 'quorlite-functions-'));
   const load = (name: string, source: string): Promise<MachineWithFunctions> => {
     writeFileSync(join(directory.path, name), `export const f = ${source}`);

@@ -1,6 +1,6 @@
 /**
- * Statement replication, the example of `quorlite/raft`: a command is SQL text, and every node
- * executes it. docs/raft.md lists what could make nodes differ, and how this file prevents it.
+ * An example for `quorlite/raft` that replicates SQL statements. Each command is SQL text that
+ * every node executes. docs/raft.md lists what could make nodes diverge, and how it is prevented.
  */
 
 import { ByteReader, ByteWriter, decodeText, encodeText } from '../base/bytes.ts';
@@ -58,7 +58,7 @@ export class StatementMachine implements StateMachine {
     return encodeText(JSON.stringify(this.#run(decodeText(command), context)));
   }
 
-  /** Executes statements that only read, on this node alone. */
+  /** Runs read-only statements on the local database, without replicating them. */
   query(sql: string): Outcome {
     return this.#run(sql, null);
   }
@@ -76,7 +76,8 @@ export class StatementMachine implements StateMachine {
 
   #run(sql: string, context: CommandContext | null): Outcome {
     this.#context = context;
-    // A connection has state that no snapshot contains, so each command gets a new one.
+    // Open a new connection for each command. Connection state, such as temporary tables, is not in
+    // snapshots, so keeping it would make a restored node behave differently.
     const connection = this.#sqlite.open(FILE, { readOnly: context === null });
     try {
       this.#sqlite.reseed();
@@ -91,7 +92,8 @@ export class StatementMachine implements StateMachine {
       this.#foreignKeys = Number(execute(connection, 'PRAGMA foreign_keys')[0]?.[0]);
       return { rows };
     } catch (error) {
-      // An error with a cause is local to this process. Stop the node, or it could diverge.
+      // Only ordinary SQL errors are the same on all nodes. Any other error, even if wrapped as a
+      // `cause`, may be specific to this process. Rethrow it to stop the node before it diverges.
       if (!(error instanceof SqliteError) || error.cause !== undefined) throw error;
       const isLong = error.primary === RESULT.interrupt;
       return { error: isLong ? `interrupted after ${STEPS_MAX} steps` : error.message };
@@ -109,9 +111,9 @@ function restrict(connection: Connection): void {
     const name = first ?? '';
     // Nested views and triggers can exhaust time and stack while a statement is prepared.
     if ((steps += 20) > STEPS_MAX || connection.stackBytes > STACK_BYTES_MAX) return SQLITE.deny;
-    // Only VACUUM needs a second database, which has no name.
+    // Deny ATTACH, except for the unnamed temporary database that VACUUM attaches internally.
     if (action === SQLITE.attach && first !== '') return SQLITE.deny;
-    // These tables show addresses and sizes in this process's memory.
+    // These virtual tables expose memory addresses and sizes, which differ between nodes.
     if (action === SQLITE.read && /^(?:bytecode|sqlite_stmt)$/i.test(name)) return SQLITE.deny;
     const isStorageSetting = action === SQLITE.pragma && usePragma(name, second).kind === 'answer';
     return isStorageSetting ? SQLITE.ignore : SQLITE.ok;

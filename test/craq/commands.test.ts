@@ -12,7 +12,7 @@ import { until } from '../cluster/nodes.ts';
 import { Program, runProgram } from '../cluster/program.ts';
 import { shown, upTo } from './operations.ts';
 
-/** Each round kills the head, a middle node, the tail or the coordinator, in turn. */
+/** How many times to kill a process. The victim rotates: head, middle node, tail, coordinator. */
 const KILLS = Number(process.env['QUORLITE_CRAQ_KILLS'] ?? 1);
 const TIME = /^\d{4}\/\d\d\/\d\d \d\d:\d\d:\d\d /gm;
 

@@ -20,7 +20,7 @@ import {
 import { until } from '../cluster/nodes.ts';
 import { shown, testOperations } from './operations.ts';
 
-/** Processes 0 to 3 are nodes, the others are coordinators. */
+/** The stores of processes 0 to 3, which are storage nodes. Higher numbers are coordinators. */
 const STORES = [memoryStore, sqliteStore, lmdbStore, lmdbStore];
 const FIRST = 4;
 const root = mkdtempSync(join(tmpdir(), 'quorlite-craq-'));
@@ -60,7 +60,7 @@ test('an empty chain refuses writes; nodes with different stores join as tail', 
     await kv(at).read('a');
   }
   assert.deepEqual((await kv(FIRST).status()).order, addresses.slice(0, 3));
-  await assert.rejects(kv(FIRST).read('a'), /a coordinator has no objects/);
+  await assert.rejects(kv(FIRST).read('a'), /a coordinator, which stores no objects/);
 });
 
 testOperations((at) => kv(at % 3));
@@ -110,12 +110,12 @@ test('a node joins from a snapshot under load, and stops serving once removed', 
   assert.match(String(await running.get(3)?.stopped), /was removed/);
 });
 
-test('everything survives a restart; a directory of another chain is refused', async () => {
+test('data survives a restart, and a data directory of another chain is rejected', async () => {
   const all = await kv(0).readAll();
   await stopAll();
   await assert.rejects(
     startCoordinator({ address: address(0), directory: join(root, '0') }),
-    /belongs to a node/,
+    /data directory of a node/,
   );
   await start(7, 7);
   await assert.rejects(start(1, 7), /belongs to another chain/);
@@ -123,7 +123,7 @@ test('everything survives a restart; a directory of another chain is refused', a
   for (const at of [0, 1, 2]) assert.deepEqual(await kv(at).readAll(), all);
 });
 
-test('the chain needs a majority of its coordinators, except for weaker reads', async () => {
+test('without a majority of coordinators, only reads that allow stale data succeed', async () => {
   logged.length = 0;
   for (const at of [5, 6]) {
     await start(at);

@@ -32,7 +32,7 @@ test('chainOf() is stable, because stored data depends on it', () => {
   assert.equal(KEYS.map((key) => chainOf(`a{${key}}b`, 4)).join(''), '103223000103');
 });
 
-test('a transaction over two chains and an unknown service are refused', async () => {
+test('a transaction across two chains fails, as does opening an unknown service', async () => {
   await assert.rejects(kv(0).transact({ read: KEYS }), /different chains.*\{tag\}/);
   await assert.rejects(openKeyValue(remote, 'other'), { code: 'unknown-database' });
 });
@@ -56,7 +56,7 @@ test('two clients add a chain under load, and each write is applied once', async
   assert.equal(added?.chain?.order.length, 2);
 });
 
-test('keys of an interrupted move are unavailable until the move is repeated', async (t) => {
+test('if adding a chain is interrupted, its keys are unavailable until a retry', async (t) => {
   const key = KEYS.find((one) => chainOf(one, 4) === 3) ?? '';
   const version = await kv(0).delete(key);
   const all = await kv(0).readAll();
@@ -66,7 +66,10 @@ test('keys of an interrupted move are unavailable until the move is repeated', a
   await assert.rejects(openKeyValue(remote, 'kv', { chains: 4 }), /killed/);
   mock.restore();
   await using impatient = connect({ nodes: cluster.urls, timeoutMs: 1000 });
-  await assert.rejects((await openKeyValue(impatient, 'kv')).write(key, 'x'), /moving.*repeat it/);
+  await assert.rejects(
+    (await openKeyValue(impatient, 'kv')).write(key, 'x'),
+    /moving.*call it again/,
+  );
   await openKeyValue(remote, 'kv', { chains: 1 });
   assert.deepEqual(await kv(1).readAll(), all);
   assert.equal(await kv(0).write(key, 'x'), version + 1);

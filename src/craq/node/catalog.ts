@@ -12,14 +12,14 @@ import { ATTEMPT_MS } from './protocol.ts';
 /** Every node is a chain member. As in go-craq, a single remaining node still accepts writes. */
 const POLICY = { ...DEFAULT_POLICY, minimum: 1 };
 
-/** Whether a process is a coordinator, and so has no objects. */
+/** Returns whether a process is a coordinator. Coordinators store no objects. */
 export function isCoordinator({ role }: { readonly role: string }): boolean {
   return role === 'voter';
 }
 
 /**
- * The catalog of a cluster with one chain. It stores only the chain's layout. Coordinators are its
- * voting members; the other nodes only replicate it.
+ * The replicated metadata of a cluster with a single chain. It holds only the chain's layout (its
+ * members and their order). Coordinators vote on changes; the other nodes only receive them.
  */
 export class Catalog implements StateMachine {
   layout: Layout | null = null;
@@ -39,7 +39,10 @@ export class Catalog implements StateMachine {
     this.layout = decodeJson(snapshot) as Layout | null;
   }
 
-  /** Passes the layout to `chains`, now and after each entry, until `close`. */
+  /**
+   * Passes the current layout to `chains`, and does so again after each applied log entry until the
+   * catalog is closed.
+   */
   feed(chains: Chains, replica: Replica, proposer: Proposer): void {
     if (this.#isClosed) return;
     chains.follow({

@@ -25,7 +25,7 @@ const TRANSIENT: readonly ErrorCode[] = [
 export interface CraqClientOptions {
   /** `host:port` of the node that answers reads. */
   readonly node: Address;
-  /** The process that takes writes. Default: `node`. */
+  /** `host:port` of the process to which writes are sent. Defaults to the `node` option. */
   readonly coordinator?: Address;
   /** The timeout of a request, including retries. Default: 10 seconds. */
   readonly timeoutMs?: number;
@@ -71,7 +71,7 @@ export class CraqClient extends KeyValue {
   }
 
   /**
-   * Removes a node permanently. If it runs, it stops.
+   * Removes a node from the chain permanently. If that node is running, it shuts down.
    *
    * @example
    * await kv.remove('127.0.0.1:1236');
@@ -81,7 +81,7 @@ export class CraqClient extends KeyValue {
   }
 
   /**
-   * Closes the connections. Requests that are under way fail.
+   * Closes the connections. Pending requests fail.
    *
    * @example
    * kv.close();
@@ -117,15 +117,15 @@ class Connection {
         // Prefer an earlier attempt's error, which is more informative than the timeout.
         if (last === null || !signal.aborted) last = error;
       }
-      // An address that has never answered is probably wrong.
+      // Do not retry if no connection has ever succeeded, because the address is probably wrong.
       const mayRepeat = this.#hasConnected && TRANSIENT.includes(last.code);
       if (mayRepeat) await setTimeout(RETRY_MS);
       if (mayRepeat && !signal.aborted) continue;
-      // A later refusal does not undo an attempt that may have been applied.
+      // If any attempt may have been applied, report an unknown outcome instead of the last error.
       if (unknown === null) throw last;
       throw new QuorliteError(
         'unknown-outcome',
-        `Cannot tell whether the request took effect: ${unknown.message}`,
+        `Cannot tell whether the request took effect. ${unknown.message}`,
       );
     }
   }
@@ -149,7 +149,7 @@ class Connection {
       throw parseError(String(bytes));
     } catch (cause) {
       if (cause instanceof QuorliteError) throw cause;
-      // The connection may be dead without being closed.
+      // The connection may be broken even though it looks open, so make the next attempt reconnect.
       session.destroy();
       const isUnknown = !stream.pending && ['transact', 'remove'].includes(request.kind);
       const reason = signal.aborted ? 'timed out' : messageOf((cause as Error).cause ?? cause);
@@ -160,7 +160,8 @@ class Connection {
   }
 
   #open(): ClientHttp2Session {
-    if (this.#isClosed) throw new QuorliteError('stopping', 'Cannot send: the client is closed');
+    if (this.#isClosed)
+      throw new QuorliteError('stopping', 'Cannot send the request: the client is closed');
     if (this.#session?.closed === false && !this.#session.destroyed) return this.#session;
     const limits = { maxSessionMemory: 256, peerMaxConcurrentStreams: 1 };
     const session = connect(`http://${this.#address}`, limits, () => (this.#hasConnected = true));

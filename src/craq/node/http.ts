@@ -9,8 +9,9 @@ import { PATH, type Request } from './protocol.ts';
 /** Maximum request size. Base64 encoding and keys make a request larger than its values. */
 const BODY_BYTES_MAX = 2 * VALUE_BYTES_MAX;
 
-/** Limits on open requests, per connection and in total. Each can hold a value in memory. */
+/** Maximum number of concurrent requests on one connection. */
 const STREAMS_MAX = 64;
+/** Maximum number of concurrent requests in total. Each one can hold a large value in memory. */
 const REQUESTS_MAX = 512;
 
 /** Time limit for a client to send its request and read the response. */

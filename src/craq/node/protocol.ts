@@ -1,4 +1,4 @@
-/** What clients send: JSON over HTTP/2; see docs/key-value.md. */
+/** The client protocol, which is JSON over HTTP/2. See docs/key-value.md. */
 
 import { type ErrorCode, QuorliteError } from '../../base/errors.ts';
 import type { Consistency } from '../key-value.ts';
@@ -10,7 +10,7 @@ export const PATH = '/craq/1';
 /** The server's timeout for one attempt, after which the client retries. */
 export const ATTEMPT_MS = 2000;
 
-/** A request. All attempts of one transaction have the same `id`. */
+/** A client request. Retries of a transaction reuse its `id`, so that it runs only once. */
 export type Request =
   | { readonly kind: 'transact'; readonly id: string; readonly sets: Sets }
   | { readonly kind: 'read' | 'page'; readonly key: string; readonly consistency?: Consistency }
@@ -19,7 +19,7 @@ export type Request =
 
 /** The state of the chain, as seen by one process. */
 export interface ChainStatus {
-  /** Identifies the chain; null until the process has joined it. */
+  /** The unique id of the chain's cluster, or null if the process has not joined one yet. */
   readonly cluster: string | null;
   readonly epoch: number;
   /** The members, from head to tail. */
@@ -28,7 +28,7 @@ export interface ChainStatus {
   readonly joining: readonly string[];
 }
 
-/** The error for a text of the form `code: message`. */
+/** Parses a string of the form `code: message` into an error. */
 export function parseError(text: string): QuorliteError {
   const [code, message = text] = text.split(/: (.*)/s);
   return new QuorliteError(code as ErrorCode, message);

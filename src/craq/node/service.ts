@@ -23,7 +23,7 @@ export interface ServiceParts {
   readonly state: StoreState;
 }
 
-/** Answers the requests of clients. Each call is one attempt. */
+/** Handles client requests. It tries each request once, and leaves retries to the client. */
 export class Service {
   readonly #parts: ServiceParts;
   /** The local store contains all writes that were committed before this time. */
@@ -47,13 +47,14 @@ export class Service {
       case 'status':
         return encodeJson(this.#status());
       default:
-        throw new QuorliteError('invalid-request', 'Cannot use the request: its kind is unknown');
+        throw new QuorliteError('invalid-request', 'Cannot run the request: its "kind" is unknown');
     }
   }
 
   #transact(id: string, sets: Sets): Promise<Uint8Array> {
     const { node, proposer } = this.#parts;
-    // Every member executes the command, so only checked fields may reach the log.
+    // Every chain member will execute this command. Validate it and copy only the known fields, so
+    // that malformed input cannot reach the log.
     checkSets(sets);
     const command = encodeJson({
       compare: sets.compare.map(({ key, version }) => ({ key, version })),
@@ -96,7 +97,8 @@ export class Service {
         code,
         `Cannot read from ${node.host.self.id}: ${reason}. ${this.#members()}`,
       );
-    if (isCoordinator(node.host.self)) throw refusal('no-data', 'a coordinator has no objects');
+    if (isCoordinator(node.host.self))
+      throw refusal('no-data', 'it is a coordinator, which stores no objects');
     const now = node.clock.now();
     const isWithin =
       now - this.#freshMs <= maxStalenessMs && (maxLag === undefined || replica.isWithin(maxLag));
@@ -108,7 +110,7 @@ export class Service {
     if (kind !== 'ready')
       throw refusal(
         'unavailable',
-        'it is catching up, or cannot reach the coordinator or the tail',
+        'it is catching up, or cannot reach the coordinator or the tail of the chain',
       );
     this.#freshMs = Math.max(this.#freshMs, now);
   }
@@ -145,7 +147,7 @@ export class Service {
   }
 
   #members(): string {
-    return `The members are: ${this.#status().order.join(', ') || 'none'}`;
+    return `The chain contains ${this.#status().order.join(', ') || 'no nodes'}`;
   }
 }
 

@@ -26,7 +26,7 @@ export interface CoordinatorOptions extends Pick<
 > {
   /** `host:port`, where clients and other processes reach this one. */
   readonly address: Address;
-  /** A coordinator of the chain to join. If omitted, this process starts a new chain. */
+  /** The address of a coordinator whose chain to join. If omitted, a new chain is created. */
   readonly coordinator?: Address | undefined;
 }
 
@@ -41,25 +41,30 @@ export interface NodeOptions extends CoordinatorOptions {
 
 /** A running coordinator or node. */
 export interface CraqProcess {
-  /** Resolves when the process has stopped: with the error, or null after a clean `close`. */
+  /**
+   * Resolves once the process has stopped. The value is the error that stopped it, or null after a
+   * clean `close`.
+   */
   readonly stopped: Promise<Error | null>;
   /** Stops the process. A node leaves the chain first, and rejoins at its next start. */
   close(): Promise<void>;
 }
 
 /**
- * Starts a coordinator. It keeps the order of the chain on disk, and passes writes to the head.
+ * Starts a coordinator, which stores the ordered list of chain members on disk and forwards writes
+ * to the head of the chain.
  *
  * @example
  * const coordinator = await startCoordinator({ address: '127.0.0.1:1234', directory: 'c' });
  */
 export function startCoordinator(options: CoordinatorOptions): Promise<CraqProcess> {
-  // A coordinator receives no chain entries, so its store stays empty.
+  // A coordinator is not a member of the chain, so its object store stays empty.
   return start({ ...options, role: 'voter', store: memoryStore, versions: 'demand' });
 }
 
 /**
- * Starts a node. In the background it copies the objects, and then joins the chain as its tail.
+ * Starts a storage node. In the background, the node copies the existing objects and then joins the
+ * chain as its tail.
  *
  * @example
  * await startNode({ address: '127.0.0.1:1235', coordinator: '127.0.0.1:1234', directory: 'n' });
@@ -83,7 +88,7 @@ async function start(options: Settings): Promise<CraqProcess> {
     if (service !== null) return service.answer(request);
     throw new QuorliteError(
       'not-ready',
-      `Cannot use ${address}: it is not in a chain. Check its coordinator`,
+      `Cannot use ${address}: it is not in a chain. Check that its coordinator is running`,
     );
   });
   const node: OpenedNode = await openNode({
@@ -118,7 +123,7 @@ async function start(options: Settings): Promise<CraqProcess> {
       return failure;
     } finally {
       catalog.close();
-      // Let a deferred batch be written first.
+      // A write to the store may be scheduled with `setImmediate`. Let it run before closing.
       await new Promise((resolve) => void setImmediate(resolve));
       await store.close();
     }
@@ -169,7 +174,10 @@ function checkRole({ host, storage }: OpenedNode, { role, directory }: Settings)
   const known = membersIn(storage.restored(CLUSTER_GROUP)).find(({ id }) => id === host.self.id);
   if (known === undefined || known.role === role || known.role === 'leaving') return;
   const owner = isCoordinator(known) ? 'a coordinator' : 'a node';
-  throw new QuorliteError('configuration', `Cannot use ${directory}: it belongs to ${owner}`);
+  throw new QuorliteError(
+    'configuration',
+    `Cannot use ${directory}: it is already the data directory of ${owner}`,
+  );
 }
 
 /**
@@ -182,7 +190,8 @@ async function checkChain(
 ): Promise<void> {
   if (host.cluster === null || coordinator === undefined) return;
   const client = new CraqClient({ node: coordinator, timeoutMs: ATTEMPT_MS });
-  // The coordinator may not be running yet. The handshake will then detect a wrong chain.
+  // Skip the check if the coordinator is unreachable, since it may not have started yet. A mismatch
+  // is then detected by the handshake when the two connect.
   const { cluster } = await client.status().catch(() => host);
   client.close();
   if (cluster === host.cluster) return;

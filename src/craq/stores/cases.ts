@@ -14,8 +14,9 @@ import { StoreState } from './state.ts';
 import type { OpenStore, Store } from './store.ts';
 
 /**
- * The conformance suite for stores: names and tests, for any test runner. `open` must return an
- * empty store for a new directory, and the same data when it gets a directory again.
+ * Returns the conformance tests for a `Store` implementation, as pairs of a name and a function
+ * that work with any test runner. `open` must return an empty store for a new directory. A durable
+ * store must still have its data when the same directory is reopened.
  *
  * @example
  * for (const [name, run] of storeCases(openMyStore)) test(name, run);
@@ -112,7 +113,10 @@ const CASES: Readonly<Record<string, Case>> = {
     store.write(new Map([[key, value]]).set('other', Buffer.alloc(value.length)));
     const found = store.get(key);
     store.get('other');
-    assert.ok(value.equals(found ?? NO_BYTES), 'The value has changed');
+    assert.ok(
+      value.equals(found ?? NO_BYTES),
+      'get() returned wrong bytes, or a later call overwrote them',
+    );
   },
 };
 
@@ -137,7 +141,7 @@ async function run(open: OpenStore, check: Case): Promise<void> {
   }
 }
 
-/** Runs a node's storage code on a store, with the test acting as the chain. */
+/** Runs a node's storage code on a store, without replication. The test commits the entries. */
 class Member {
   readonly store: Store;
   readonly directory: string;
@@ -152,7 +156,7 @@ class Member {
     this.#machine.onFatal = (error) => assert.fail(error);
   }
 
-  /** Returns an entry that is not committed. */
+  /** Builds a log entry that appends `text` to a key's value, but does not commit it. */
   append(key: string, text: string): Uint8Array {
     const write = [{ kind: 'append', key, value: encodeText(text) }];
     const command = encodeJson({ compare: [], write, read: [] });

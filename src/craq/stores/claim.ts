@@ -8,8 +8,9 @@ const OWNER = 'owner';
 const FORMAT = 1;
 
 /**
- * Binds a store to a data directory, so that they can only be used together. One node's log does
- * not match another node's objects, and a compacted log cannot refill an empty store.
+ * Binds a store to a data directory, so that they can only be used together. The log in the
+ * directory is valid only for this store. Another node's store has different contents, and an empty
+ * store cannot be rebuilt once the log has been compacted.
  *
  * @throws {QuorliteError} `configuration`
  */

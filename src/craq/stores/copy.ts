@@ -1,4 +1,7 @@
-/** A copy of a store in a file. It is the same for all kinds of stores; see docs/key-value.md. */
+/**
+ * Dumps a store to a file and reads it back. All kinds of stores use the same file format; see
+ * docs/key-value.md.
+ */
 
 import { ByteReader, ByteWriter } from '../../base/bytes.ts';
 import { QuorliteError } from '../../base/errors.ts';
@@ -6,26 +9,29 @@ import { checksum } from '../../storage/crc.ts';
 import type { Disk } from '../../storage/disk.ts';
 import { replaceFile } from '../../storage/replace-file.ts';
 
-/** The first four bytes of the file: the letters `QKV` and the format version. */
+/** The first four bytes of each block: the letters `QKV` and the format version. */
 const TAG = 0x01_56_4b_51;
 const HEADER_BYTES = 12;
 const BLOCK_BYTES = 1024 * 1024;
 
 type Records = Iterable<readonly [key: string, value: Uint8Array]>;
 
-/** Writes a copy durably, and returns its size. */
+/** Writes a store's records to a file and syncs it. Returns the file size in bytes. */
 export function writeCopy(disk: Disk, path: string, records: Records): number {
   return replaceFile(disk, path, blocksOf(records));
 }
 
-/** Reads a copy block by block. @throws {QuorliteError} `corrupt` */
+/**
+ * Reads a file written by `writeCopy`, and yields the records of one block at a time.
+ * @throws {QuorliteError} `corrupt`
+ */
 export function* readCopy(disk: Disk, path: string): Generator<Map<string, Uint8Array>> {
   const file = disk.open(path, 'existing');
   let position = 0;
   const refuse = (): never => {
     throw new QuorliteError(
       'corrupt',
-      `Cannot read ${path}: it is damaged, or a newer version wrote it`,
+      `Cannot read ${path}: it is damaged, or was written by a newer version of quorlite`,
     );
   };
   const take = (length: number): Uint8Array => {

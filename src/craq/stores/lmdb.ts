@@ -39,7 +39,8 @@ export async function lmdbStore(directory: string): Promise<Store> {
         }
       });
     },
-    // Nothing to do: LMDB syncs every commit, or a power loss could corrupt its file.
+    // Nothing to do, because LMDB already syncs every commit. Turning that off would let a power
+    // loss corrupt the file.
     sync: () => {},
     close: () => db.close(),
   };

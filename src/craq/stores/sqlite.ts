@@ -10,7 +10,8 @@ import type { Store } from './store.ts';
  */
 export function sqliteStore(directory: string): Store {
   const db = new DatabaseSync(`${directory}/store.sqlite`);
-  // The exclusive lock keeps out readers, which could block the checkpoint in `sync`.
+  // Lock the file exclusively. Otherwise a reader in another process could block the WAL checkpoint
+  // that makes writes durable.
   db.exec(`PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL;
     CREATE TABLE IF NOT EXISTS store (key TEXT PRIMARY KEY, value BLOB NOT NULL)`);
   const get = db.prepare('SELECT value FROM store WHERE key = ?');
@@ -22,7 +23,7 @@ export function sqliteStore(directory: string): Store {
     get: (key) => (get.get(key)?.['value'] ?? null) as Uint8Array | null,
     keys: (after, limit) => keys.all(after, limit).map((row) => row['key'] as string),
     write: (batch) => {
-      // After an exception the node stops, and `close` rolls back.
+      // No ROLLBACK is needed. An exception stops the node, and closing the database rolls back.
       db.exec('BEGIN');
       for (const [key, value] of batch) {
         if (value === null) remove.run(key);

@@ -1,5 +1,6 @@
-// One batch holds everything that an entry changes: objects, replies and the position in the log.
-// So after a crash the node goes on from the store's position, and applies no entry twice.
+// All effects of a log entry are written to the store in one atomic batch: the changed objects, the
+// replies to clients, and the entry's index. After a crash, the node resumes from the stored index,
+// so no entry is applied twice.
 
 import { must } from '../../base/assert.ts';
 import { decodeText, encodeText } from '../../base/bytes.ts';
@@ -19,17 +20,24 @@ const REPLY = 'd/r/';
 const QUEUE = 'd/q/';
 const POSITION = 'position';
 
-/** Size limit of the stored replies. This limit and `OVERHEAD_BYTES` are part of the format. */
+/**
+ * Maximum total size of the replies that are stored for answering retries. All nodes must evict the
+ * same replies, so changing this value is a format change.
+ */
 const REPLY_BYTES_MAX = 16 * 1024 * 1024;
+/** Counted for each stored reply in addition to its length. Must be equal on all nodes. */
 const OVERHEAD_BYTES = 128;
 
-/** Maximum number of version numbers cached in memory. Others are read from the store. */
+/** Maximum number of keys whose version is cached. For other keys it is read from the store. */
 const VERSIONS_MAX = 1_000_000;
 
-/** An empty queue of stored replies, which are numbered from `first` to `next - 1`. */
+/**
+ * The initial state of the queue of stored replies. `first` is the sequence number of the oldest
+ * reply, and `next` is the number that the next reply will get.
+ */
 const NO_REPLIES = { first: 0, next: 0, bytes: 0, forgottenMs: 0 };
 
-/** When a node reads the version numbers of its objects into memory. */
+/** Whether a node loads its objects' version numbers at startup or on first use. */
 export type VersionLoading = 'start' | 'demand';
 
 /** The options of `StoreState`. */
@@ -39,13 +47,14 @@ export interface StateOptions {
   readonly directory: string;
   readonly versions: VersionLoading;
   /**
-   * Calls `flush` after this turn of the event loop, so that its entries share a batch. A store
-   * that syncs each batch could not catch up otherwise. Missing: each entry is written at once.
+   * Schedules `flush` for the end of the current event loop iteration, so that several log entries
+   * are written in one batch. Without batching, a lagging node whose store syncs every write could
+   * never catch up. If omitted, each entry is written immediately.
    */
   readonly defer?: (flush: () => void) => void;
 }
 
-/** The committed objects of a node, in a store. */
+/** Applies committed transactions to a `Store`, and reads objects from it. */
 export class StoreState implements CommandState {
   applied = 0;
   readonly #store: Store;
@@ -72,7 +81,7 @@ export class StoreState implements CommandState {
     return this.#versions.get(key) ?? this.#remember(this.get(key));
   }
 
-  /** The next objects after a key, including deleted ones. */
+  /** Returns one page of the objects whose keys sort after `after`, including deleted objects. */
   page(after: string): Item[] {
     this.#flush();
     const items: Item[] = [];
@@ -108,8 +117,8 @@ export class StoreState implements CommandState {
   }
 
   /**
-   * Loads the store from a file. The log position is removed first and written last, so that a
-   * partly loaded store counts as empty.
+   * Replaces the store's contents with those of a file. The applied log index is removed first and
+   * written last. If loading is interrupted, the next start finds no index and clears the store.
    */
   load(path: string): void {
     this.#clear();
@@ -140,7 +149,10 @@ export class StoreState implements CommandState {
     this.#store.write(new Map(keys.map((key) => [key, null])));
   }
 
-  /** Executes a request at most once, like `KeptResults`. A repeat gets the stored reply. */
+  /**
+   * Executes a request at most once; a retry gets the stored reply. Returns null if the request is
+   * so old that its reply may have been evicted.
+   */
   #once({ key, command }: Request): Uint8Array | null {
     const replies = this.#replies;
     const known = this.#read(REPLY + key);

@@ -3,20 +3,26 @@
  * `close` are synchronous. An exception stops the node. Test an implementation with `storeCases`.
  */
 export interface Store {
-  /** If false, the store opens empty and the node refills it from a file and the log. */
+  /**
+   * Whether the data survives a restart. If false, the node rebuilds the store at startup from a
+   * snapshot file and the log.
+   */
   readonly isDurable: boolean;
   /** Returns a key's value, or null. Later calls must not modify the returned bytes. */
   get(key: string): Uint8Array | null;
-  /** The first `limit` keys after `after`, in the order of their UTF-8 bytes. */
+  /** Returns up to `limit` keys that are greater than `after`, sorted by their UTF-8 bytes. */
   keys(after: string, limit: number): readonly string[];
-  /** Sets values; null removes a key. A crash may undo the newest batches, each as a whole. */
+  /**
+   * Writes a batch atomically. A null value removes its key. A crash may lose the most recent
+   * batches, but never part of a batch.
+   */
   write(batch: ReadonlyMap<string, Uint8Array | null>): void;
-  /** Makes all batches survive a power loss. */
+  /** Flushes all earlier writes to disk, so that they survive a power loss. */
   sync(): void;
   close(): void | Promise<void>;
 }
 
-/** Opens a store. It may keep files in `directory`, which exists. */
+/** Opens a store. The store may keep its files in `directory`, which has already been created. */
 export type OpenStore = (directory: string) => Store | Promise<Store>;
 
 const KEYS_PER_CALL = 500;

@@ -32,7 +32,7 @@ for (const open of [memoryStore, sqliteStore, lmdbStore]) {
   for (const [name, run] of storeCases(open)) test(`${open.name}() passes ${name}`, run);
 }
 
-test('storeCases() fails stores that forget, cannot list, or do not write', async () => {
+test('storeCases() detects stores that lose data, list no keys, or ignore writes', async () => {
   for (const defect of [{ isDurable: true }, { keys: () => [] }, { write: () => {} }]) {
     const cases = storeCases(() => ({ ...memoryStore(), ...defect }));
     const results = await Promise.allSettled(cases.map(([, run]) => run()));
@@ -40,7 +40,7 @@ test('storeCases() fails stores that forget, cannot list, or do not write', asyn
   }
 });
 
-test('commands, records and copies have these bytes', () => {
+test('the formats of commands, stored records and dump files are unchanged', () => {
   const [store, options] = [durable(), place()];
   const command = '{"compare":[],"write":[{"kind":"write","key":"k","value":"eA=="}],"read":[]}';
   assert.equal(decodeText(write(5).command), command);
@@ -63,7 +63,7 @@ test('commands, records and copies have these bytes', () => {
   );
 });
 
-test('StoreState reads versions at its start, or when they are first needed', (t) => {
+test('StoreState loads version numbers at startup or on first use, as configured', (t) => {
   const store = durable();
   new StoreState(store, place()).apply([write(1)], 1);
   const { mock } = t.mock.method(store, 'get');
@@ -77,14 +77,14 @@ test('StoreState reads versions at its start, or when they are first needed', (t
   }
 });
 
-test('StoreState refuses a request whose reply it has dropped', () => {
+test('StoreState rejects a retry whose stored reply was evicted', () => {
   const state = new StoreState(durable(), place());
   state.apply([write(1), write(2, new Uint8Array(2 ** 20), Array(13).fill('k')), write(3)], 1);
   assert.deepEqual(state.apply([write(1), write(2)], 2), [null, null]);
   assert.equal(state.get('k').version, 3);
 });
 
-test('StoreState starts empty after a copy was loaded only in part', () => {
+test('StoreState starts empty if a dump file was only partly loaded', () => {
   const [store, options] = [durable(), place()];
   const state = new StoreState(store, options);
   state.apply([write(1, new Uint8Array(2 ** 20))], 1);
@@ -95,7 +95,7 @@ test('StoreState starts empty after a copy was loaded only in part', () => {
   assert.deepEqual([again.applied, again.page('')], [0, []]);
 });
 
-test('claim() refuses the store of another node, and a change of the store', () => {
+test('claim() rejects the store of another node, and a switch to a different store', () => {
   const [store, options] = [durable(), place()];
   claim(store, 'a', options);
   claim(store, 'a', options);
@@ -104,7 +104,7 @@ test('claim() refuses the store of another node, and a change of the store', () 
   assert.throws(() => claim(memoryStore(), 'a', options), /another store before/);
 });
 
-test('StoreState writes the entries of one turn as one batch', (t) => {
+test('StoreState writes the entries of one event loop iteration as one batch', (t) => {
   const store = durable();
   const deferred: (() => void)[] = [];
   const state = new StoreState(store, { ...place(), defer: (flush) => void deferred.push(flush) });

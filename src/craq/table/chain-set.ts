@@ -1,7 +1,8 @@
-// At most one chain accepts requests for a key. When a chain is added, keys move only to that one.
-// Each old chain first stores the new count, and from then on refuses clients with the old count.
-// The new chain accepts requests only when it has all its keys. Every step can be repeated, also
-// by several clients at once.
+// Distributes keys over several chains. At any time, at most one chain accepts requests for a given
+// key. When a chain is added, keys move only to the new chain. Each existing chain first stores the
+// new number of chains, and from then on rejects clients that still assume the old number. The new
+// chain accepts requests only once it has all its keys. Every step is idempotent, and several
+// clients may run it at once.
 
 import { setTimeout } from 'node:timers/promises';
 
@@ -13,15 +14,24 @@ import { type Consistency, KeyValue, type Objects, pagesOf } from '../key-value.
 import { type Committed, type Failure, type Item, keysOf, type Sets } from '../operations.ts';
 import { ChainTable } from './chain-table.ts';
 
-/** Maximum number of chains. Each stays in memory, and requests hash their key once per chain. */
+/**
+ * Maximum number of chains. Every chain stays in memory, and routing a key takes one hash
+ * computation per chain.
+ */
 const CHAINS_MAX = 64;
 const RETRY_MS = 50;
 
 /** The options of `openKeyValue`. */
 export interface KeyValueOptions {
-  /** Adds chains until there are this many. If omitted, the service must already exist. */
+  /**
+   * The desired number of chains. Missing chains are created. If omitted, the key-value service
+   * must already exist.
+   */
   readonly chains?: number;
-  /** The placement of the chains that this call creates. Default: that of the first chain. */
+  /**
+   * The settings, such as the length, for newly created chains. By default they are copied from the
+   * first chain.
+   */
   readonly chain?: Partial<ChainPolicy>;
 }
 
@@ -43,7 +53,8 @@ export async function openKeyValue(
 }
 
 /**
- * The number of the chain that has a key. If the key contains `{tag}`, only the tag is hashed.
+ * Returns which of `count` chains stores a key, counting from 0. If the key contains a `{tag}`,
+ * only the tag is hashed, so keys with the same tag share a chain.
  *
  * @example
  * chainOf('{ann}cart', 4) === chainOf('{ann}total', 4);

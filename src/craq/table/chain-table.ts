@@ -15,7 +15,10 @@ import {
 const FORMAT = 1;
 const NUMBERS = { integers: 'number' } as const;
 
-/** An insert into the view `craq_abort` ends the transaction with a reason. */
+/**
+ * The schema of a chain's database. Inserting into the view `craq_abort` raises an error with the
+ * inserted reason, which lets a SQL statement abort the transaction conditionally.
+ */
 const SCHEMA = [
   'CREATE TABLE IF NOT EXISTS craq_chains (format INTEGER PRIMARY KEY, count INTEGER NOT NULL)',
   `INSERT INTO craq_chains SELECT ${FORMAT}, 0 WHERE NOT EXISTS (SELECT 1 FROM craq_chains)`,
@@ -49,8 +52,8 @@ export interface View extends Consistency {
 }
 
 /**
- * The objects of one chain. A request fails with `moved` if the chain knows of more chains than the
- * client, or is still being filled.
+ * Accesses the table that holds one chain's objects. A request fails with the code `moved` if the
+ * client's count of chains is out of date, or if this chain is new and still receiving its keys.
  */
 export class ChainTable {
   readonly #db: Quorlite;
@@ -63,14 +66,17 @@ export class ChainTable {
     await this.#db.batch(SCHEMA);
   }
 
-  /** The number of chains that this one knows of; 0 while it is being filled. */
+  /**
+   * Returns the total number of chains as recorded in this chain, or 0 if this chain is new and
+   * still receiving its keys.
+   */
   async count(): Promise<number> {
     const options = { ...NUMBERS, level: 'linearizable' } as const;
     const row = await this.#db.get('SELECT format, count FROM craq_chains', [], options);
     if (row?.['format'] === FORMAT) return Number(row['count']);
     throw new QuorliteError(
       'wrong-version',
-      'Cannot use the objects: a newer version of quorlite wrote them',
+      'Cannot use the key-value tables: they were written by a newer version of quorlite',
     );
   }
 
@@ -107,13 +113,16 @@ export class ChainTable {
     return this.#query(LIST, after, view);
   }
 
-  /** Adds objects from another chain. A late copy does not replace a newer version. */
+  /**
+   * Inserts objects that are moving here from another chain. Existing keys are left alone, so that
+   * a delayed call cannot overwrite a newer version.
+   */
   async adopt(items: readonly Item[]): Promise<void> {
     const text = 'INSERT OR IGNORE INTO craq_objects VALUES (?, ?, ?)';
     await this.#db.batch(items.map(({ key, version, value }) => [text, [key, version, value]]));
   }
 
-  /** Drops objects that another chain has adopted. */
+  /** Deletes objects that have been copied to another chain. */
   async drop(items: readonly Item[]): Promise<void> {
     await this.#db.batch(items.map(({ key }) => ['DELETE FROM craq_objects WHERE key = ?', [key]]));
   }
@@ -123,7 +132,7 @@ export class ChainTable {
     const rows = await this.#db
       .query(text, [key], { ...view, ...NUMBERS, level })
       .catch((error: unknown) => {
-        // A member that lags may not have the tables yet.
+        // A lagging node may not have created the tables yet, so retry as a linearizable read.
         if (level !== 'none' || !(error instanceof StatementError)) throw error;
         return this.#db.query(text, [key], { ...NUMBERS, level: 'linearizable' });
       });
@@ -144,7 +153,7 @@ function itemOf({ key, version, value }: Item): Item {
 }
 
 function moved(): QuorliteError {
-  const remedy = 'If the call of openKeyValue that adds chains was interrupted, repeat it';
+  const remedy = 'If openKeyValue() was interrupted while adding chains, call it again';
   return new QuorliteError(
     'moved',
     `Cannot reach objects that are moving to a new chain. ${remedy}`,
