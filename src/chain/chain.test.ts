@@ -54,7 +54,7 @@ class World {
     this.run();
   }
 
-  /** Delivers messages until there are none, except those of the kind `lost`. */
+  /** Runs all nodes and delivers their messages. Messages whose kind equals `lost` are dropped. */
   run(lost = ''): void {
     for (let round = 0; round < 20; round++) {
       for (const core of this.cores.values()) {
@@ -72,7 +72,7 @@ class World {
   }
 }
 
-test('an idle chain has no timer, and a clean read sends no message', () => {
+test('an idle chain sets no timer and serves reads without sending messages', () => {
   const world = new World();
   for (const core of world.cores.values()) core.readIndex(1);
   world.run();
@@ -84,7 +84,7 @@ test('an idle chain has no timer, and a clean read sends no message', () => {
   for (const core of world.cores.values()) assert.equal(core.deadline(), Infinity);
 });
 
-test('C4: dirty reads of a turn ask the tail once, which repairs a lost acknowledgement', () => {
+test('C4: dirty reads share one query to the tail, which replaces a lost acknowledgement', () => {
   const world = new World();
   const head = world.core('a');
   head.propose([DATA]);
@@ -100,7 +100,7 @@ test('C4: dirty reads of a turn ask the tail once, which repairs a lost acknowle
   assert.deepEqual([head.commit, head.last], [2, 3]);
 });
 
-test('a read waits for the lease, also when the renewal takes longer than a lease', () => {
+test('a read waits for an expired lease to be renewed, even if the renewal is slow', () => {
   const world = new World();
   world.now = 100;
   world.run();
@@ -113,8 +113,8 @@ test('a read waits for the lease, also when the renewal takes longer than a leas
   assert.equal(world.reads.length, 1);
 });
 
-for (const fence of ['acknowledgement', 'lapsed lease']) {
-  test(`a removed node is fenced by ${fence}; clean reads go on meanwhile`, () => {
+for (const fence of ['acknowledgement', 'lease expiry']) {
+  test(`commits wait for a removed node's ${fence}, but clean reads do not`, () => {
     const world = new World();
     const next = { epoch: 3, order: 'ab', removed: 'c' };
     world.tell('ab', next);
@@ -130,7 +130,7 @@ for (const fence of ['acknowledgement', 'lapsed lease']) {
   });
 }
 
-test('an unknown epoch changes nothing; another log and a missing version are errors', () => {
+test('a node defers messages of future epochs, and reports those that contradict its log', () => {
   const world = new World();
   const core = world.core('b');
   const forward = { kind: 'forward', from: 'a', to: 'b', durable: 9, commit: 9 } as const;
@@ -147,7 +147,7 @@ test('an unknown epoch changes nothing; another log and a missing version are er
   assert.deepEqual([core.currentTerm, core.commit], [2, 1]);
 });
 
-test('no message makes a core throw', () => {
+test('Chain.step() never throws on arbitrary messages', () => {
   const [number, id, flag] = [fc.nat(4), fc.constantFrom('a', 'b', 'c'), fc.boolean()];
   const fields = fc.record({
     kind: fc.constantFrom('forward', 'forward', 'acknowledge', 'version-query', 'version-reply'),

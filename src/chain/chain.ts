@@ -49,7 +49,10 @@ export class Chain {
     for (const message of state.early.splice(0)) step(state, message);
   }
 
-  /** Renews the lease. All layouts stored before `sinceMs` must have been passed to `setLayout`. */
+  /**
+   * Renews this node's read lease, counting from `sinceMs`. Every layout that the catalog stored
+   * before that time must already have been passed to `setLayout`.
+   */
   confirmLayout(sinceMs: number): void {
     this.#state.confirmedMs = Math.max(this.#state.confirmedMs, sinceMs);
   }
@@ -58,7 +61,7 @@ export class Chain {
     return this.#state.layout;
   }
 
-  /** Whether the chain has a layout that does not include this node as a member. */
+  /** Whether this node is known not to be a member of the chain. False until a layout is known. */
   get isOutside(): boolean {
     const { layout, settings } = this.#state;
     return layout !== null && !includes(layout.order, settings);
@@ -87,7 +90,8 @@ export class Chain {
     const { current, layout, fitness, log, commit, settings } = this.#state;
     if (current?.predecessor !== null || layout === null) return 'not-leader';
     if (isShort(layout)) return 'short-chain';
-    // The coordinator is about to change the chain, or has removed this node already.
+    // This head is unfit to lead, or its successor does not respond. In both cases the coordinator
+    // is about to change the chain, or has already removed this node.
     if (fitness === 'unfit' || isBlocked(this.#state)) return 'transferring';
     return log.bytes(commit, log.last) > settings.uncommittedBytesMax ? 'overloaded' : null;
   }
@@ -103,7 +107,10 @@ export class Chain {
     return { ok: true, first, term: epoch };
   }
 
-  /** Requests a read index. Call `tick` after the reads arrive and before calling this method. */
+  /**
+   * Requests a read index. The lease is checked against the time of the last tick, so call `tick`
+   * after the reads arrive and before this method.
+   */
   readIndex(context: number): void {
     registerRead(this.#state, context);
   }
@@ -161,7 +168,10 @@ export class Chain {
     return markAt(this.#state, index);
   }
 
-  /** Milliseconds since the catalog last confirmed the layout. A chain has no heartbeats. */
+  /**
+   * Milliseconds since the catalog last confirmed the layout. A chain has no heartbeats, so this
+   * stands in for the time since the last contact with the leader.
+   */
   leaderContactAge(now: number): number {
     return now - this.#state.confirmedMs;
   }

@@ -11,8 +11,9 @@ import type { ChainState, Place } from './state.ts';
 const NOTHING = noEffects<ChainMessage>();
 
 /**
- * Returns the I/O resulting from the inputs since the last call, or null if there is none. No
- * message waits for the disk, because messages never promise more than is already durable.
+ * Returns the I/O resulting from the inputs since the last call, or null if there is none. Unlike
+ * in Raft, no message has to wait for a disk write, because messages report entries as durable only
+ * after they have been synced.
  */
 export function takeEffects(state: ChainState): Effects<ChainMessage> | null {
   if (state.place !== null) drive(state, state.place);
@@ -26,7 +27,7 @@ export function takeEffects(state: ChainState): Effects<ChainMessage> | null {
   return { ...(outbox ?? NOTHING), write, apply, leadership, config: null, recovering };
 }
 
-/** Returns the time of the core's next timer event. */
+/** Returns the time at which `tick` must next be called, or Infinity if no timer is running. */
 export function deadline({ current, isTail }: ChainState): number {
   if (current === null) return Number.POSITIVE_INFINITY;
   let at = isTail && current.unfenced.size > 0 ? current.fencedAtMs : Number.POSITIVE_INFINITY;
@@ -41,8 +42,8 @@ function drive(state: ChainState, place: Place): void {
     const durable = Math.min(place.durableBefore, stored);
     if (state.isTail) commit(state, place, durable);
     for (const link of place.links.values()) link.drive(state, durable);
-    // Leave recovering mode only after the catalog has confirmed the layout, which proves that the
-    // chain does not need the entries this node lost.
+    // Leave recovering mode only after the catalog has confirmed the layout. An outdated layout
+    // would not prove that the chain can do without the entries that this node lost.
     if (state.isOfEpoch(stored) && Number.isFinite(state.confirmedMs)) state.recovering = false;
   }
   acknowledge(state, place);

@@ -1,6 +1,7 @@
-// A process is a member only in epochs that began after it started. Members forward entries before
-// they are durable, and the tail keeps its commit index in memory. After a restart in the same
-// epoch, a head could reuse a log index, and a tail could report a stale commit index.
+// A restarted node may not be a chain member again until a new epoch begins. The reason is that a
+// restart loses state: members forward entries before syncing them, and the tail keeps its commit
+// index in memory. If they continued in the same epoch, a restarted head could reuse a log index,
+// and a restarted tail could report a stale commit index.
 
 import { must } from '../base/assert.ts';
 import { NO_BYTES } from '../base/bytes.ts';
@@ -9,13 +10,16 @@ import { idsOf, includes, type Layout } from './layout.ts';
 import { Link } from './link.ts';
 import type { ChainState, Place } from './state.ts';
 
-/** Lease periods that the tail waits for a removed node, allowing for 10% clock drift. */
+/**
+ * How long the tail waits for a removed node's read lease to expire, as a multiple of the lease
+ * duration. The extra 10% allows for clock drift.
+ */
 const FENCE_LEASES = 1.1;
 
 /** Applies a layout from the catalog. */
 export function adoptLayout(state: ChainState, layout: Layout): void {
   state.layout = layout;
-  // After a start, the local copy of the catalog can be older than the log.
+  // Just after a restart, the local catalog may still have a layout from a past epoch.
   if (layout.epoch < state.epoch) return;
   if (layout.epoch > state.epoch) enterEpoch(state, layout.epoch);
   const { settings } = state;
@@ -58,7 +62,7 @@ export function enterEpoch(state: ChainState, epoch: Term): void {
   for (const read of state.reads) read.query = null;
 }
 
-/** The head appends the first entry of its epoch, once the epoch is on its disk. */
+/** On the head, appends the no-op entry that starts the epoch, once the epoch number is durable. */
 export function beginEpoch(state: ChainState, place: Place): void {
   if (place.predecessor !== null || state.current !== null) return;
   if (state.writes.done >= state.writes.hardStateTicket) append(state, place, 'noop', NO_BYTES);

@@ -7,7 +7,10 @@ export type ChainNode = Pick<Member, 'id' | 'incarnation'>;
 
 /** Which nodes form a chain. The coordinator stores it in the catalog (docs/formats.md). */
 export interface Layout {
-  /** Grows with every change. A change is stored only if it is based on the newest revision. */
+  /**
+   * The layout's version number, which increases with every change. The catalog accepts a change
+   * only if it is based on the latest revision.
+   */
   readonly revision: number;
   /**
    * Increases when `order` or `minimum` changes or a member restarts. Used as the term of log
@@ -16,19 +19,25 @@ export interface Layout {
   readonly epoch: Term;
   /** The members, from head to tail. Never empty. */
   readonly order: readonly ChainNode[];
-  /** Nodes that copy the log from the tail. No commit waits for them. */
+  /** Nodes that are catching up from the tail to become members. Commits do not wait for them. */
   readonly joining: readonly ChainNode[];
   /** Nodes known to have every committed entry. The head is always one of them. */
   readonly complete: readonly ChainNode[];
-  /** Former members that may still hold a lease. Commits wait until those leases have ended. */
+  /**
+   * Former members that may still serve reads under a lease. The chain commits nothing until those
+   * leases have ended.
+   */
   readonly removed: readonly ChainNode[];
   /** With fewer members than this, the chain commits nothing. */
   readonly minimum: number;
-  /** How long a node may rely on a layout that the catalog has confirmed. Never changes. */
+  /**
+   * The duration of a read lease: how long a node may keep serving reads after the catalog last
+   * confirmed its layout. It is fixed when the chain is created.
+   */
   readonly leaseMs: number;
 }
 
-/** Whether `nodes` has this node with this data directory. */
+/** Whether `nodes` contains the given node. Nodes are compared by their data directory's id. */
 export function includes(nodes: readonly ChainNode[], { incarnation }: ChainNode): boolean {
   return nodes.some((node) => node.incarnation === incarnation);
 }

@@ -4,12 +4,16 @@ import type { Acknowledge } from './message.ts';
 import type { ChainState } from './state.ts';
 
 /**
- * `probe`: sends empty messages to find where the logs match. `replicate`: sends entries within the
- * flow-control window. `snapshot`: waits for a snapshot transfer.
+ * The replication state of a link. In `probe`, it sends empty messages to find where the logs
+ * match. In `replicate`, it sends entries as flow control allows. In `snapshot`, it waits for a
+ * snapshot transfer to end.
  */
 type Stage = 'probe' | 'replicate' | 'snapshot';
 
-/** Number of replies requested per flow-control window, so that the window does not fill up. */
+/**
+ * How many acknowledgements the sender requests while it sends one flow-control window of data.
+ * Requesting several frees space in the window before the sender has to pause.
+ */
 const REPLIES_PER_WINDOW = 8;
 
 /**
@@ -18,19 +22,23 @@ const REPLIES_PER_WINDOW = 8;
 export class Link {
   readonly to: NodeId;
   stage: Stage = 'probe';
-  /** The received and commit indexes that the other node last acknowledged. */
+  /** The last log index that the other node has acknowledged as received. */
   received: Index = 0;
+  /** The highest commit index that the other node has reported. */
   #commit: Index = 0;
-  /** The last entry that was sent; null before the first message. */
+  /** Index of the last entry sent, or null while the other node's log position is unknown. */
   sent: Index | null = null;
-  /** The durable index (to a member) or commit index (to a joining node) that was sent last. */
+  /**
+   * The progress last announced to the other node. For a member this is the durable index, and for
+   * a joining node the commit index.
+   */
   #told: Index = 0;
   #bytesSinceRequest = 0;
   /** When to request a reply again; null if no reply is outstanding. */
   retryAtMs: number | null = null;
   /**
-   * Retries since the peer's last reply. Unlike elapsed time, this does not grow if this node
-   * stalls.
+   * Number of retries since the other node last replied. Failure detection counts retries instead
+   * of time, so that a stall of this node does not make the other node look dead.
    */
   unanswered = 0;
 
@@ -38,7 +46,10 @@ export class Link {
     this.to = to;
   }
 
-  /** Restarts probing after a connection change: messages may be lost or the peer restarted. */
+  /**
+   * Probes the other node's log again after its connection opened or closed. Messages may have been
+   * lost, or the node may have restarted.
+   */
   reset(): void {
     if (this.stage === 'snapshot') return;
     this.#probe(null);
@@ -50,7 +61,7 @@ export class Link {
     this.unanswered = 0;
     if (this.stage === 'snapshot') return;
     if (hasGap) {
-      // Do not restart the same probe: after a lost message, every reply reports the same gap.
+      // After a lost message, every later reply reports the same gap. Start only one probe for it.
       if (this.stage !== 'probe' || this.sent !== received) this.#probe(received);
       this.received = received;
       return;
@@ -111,7 +122,8 @@ export class Link {
   ): void {
     if (this.stage === 'snapshot') return;
     const { log, settings, commit } = state;
-    // Do not remember a guessed index: once compacted, it would trigger a needless snapshot.
+    // If the other node's position is unknown, guess our commit index. Do not store the guess in
+    // `sent`. If the log were later compacted past it, we would send a needless snapshot.
     const isGuess = this.sent === null;
     const index = this.sent ?? commit;
     const term = log.term(index);

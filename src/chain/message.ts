@@ -32,18 +32,22 @@ export interface Acknowledge extends Envelope {
   readonly received: Index;
   readonly commit: Index;
   /**
-   * Entries are missing before a `forward` message. The predecessor must resend after `received`.
+   * Whether the sender rejected a `forward` message because it lacks earlier entries. The
+   * predecessor must then resend everything after index `received`.
    */
   readonly hasGap: boolean;
 }
 
-/** Asks the tail for its commit index, for a batch of reads on a node with uncommitted entries. */
+/**
+ * Asks the tail for its commit index. A node sends this before serving a read if it does not know
+ * whether its newest entries are committed.
+ */
 export interface VersionQuery extends Envelope {
   readonly kind: 'version-query';
   readonly queryId: number;
 }
 
-/** The tail's commit index at a moment after the query arrived. */
+/** The tail's reply to a version query, with its current commit index. */
 export interface VersionReply extends Envelope {
   readonly kind: 'version-reply';
   readonly queryId: number;

@@ -45,7 +45,7 @@ test('place() keeps the members in their order, and replaces one that is down', 
   assert.match(idsOf(placed({ length: 3 }, { members, healthy })).join(' '), /^a2 a1 [bc]\d$/);
 });
 
-test('place() chooses other nodes when all that are named have left the cluster', () => {
+test('place() chooses other nodes when all nodes in the policy have left the cluster', () => {
   assert.deepEqual(idsOf(placed({ order: ['gone', 'b2', 'a1'] })), ['b2', 'a1']);
   assert.equal(placed({ order: ['gone', 'lost'] }).length, 2);
 });

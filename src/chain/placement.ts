@@ -7,19 +7,23 @@ import { type ChainNode, includes } from './layout.ts';
 export interface Candidates {
   /** The hash key that spreads different chains over different nodes. */
   readonly key: string;
-  /** The nodes of the cluster that can hold data, whether they run or not. */
+  /** All cluster nodes that can store data, including those that are down. */
   readonly nodes: readonly Member[];
-  /** The healthy nodes. Others are chosen only if there are too few of these. */
+  /** The healthy nodes. Unhealthy nodes are chosen only if there are too few healthy ones. */
   readonly healthy: readonly ChainNode[];
   /** The current members, which keep their positions as far as the policy allows. */
   readonly members: readonly ChainNode[];
 }
 
-/** The nodes that a chain should have, from head to tail. The nodes of a zone are neighbours. */
+/**
+ * Chooses the nodes for a chain, from head to tail. If the policy uses zones, nodes in the same
+ * zone are placed next to each other.
+ */
 export function place(policy: ChainPolicy, candidates: Candidates): readonly Member[] {
   const { key, nodes, healthy, members } = candidates;
   const named = policy.order.flatMap((id) => nodes.filter((node) => node.id === id));
-  // If all named nodes leave the cluster, the data must move to others.
+  // Use the nodes that the policy names. If all of them have left the cluster, choose other nodes
+  // below, so that the data can move there.
   if (named.length > 0) return named;
   const preference = (node: Member): number => {
     if (!includes(healthy, node)) return members.length + 1;
@@ -40,7 +44,7 @@ export function place(policy: ChainPolicy, candidates: Candidates): readonly Mem
     : [...new Set(chosen)];
 }
 
-/** The number of members that the policy asks for, whether the nodes run or not. */
+/** Returns the chain length that the policy asks for, regardless of which nodes are down. */
 export function wantedLength(
   policy: ChainPolicy,
   { key, nodes }: Pick<Candidates, 'key' | 'nodes'>,

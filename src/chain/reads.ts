@@ -1,7 +1,9 @@
-// A member may serve reads from its own log. While it holds a lease, no epoch that excludes it can
-// commit, and an epoch that includes it commits only entries it has stored. So its log has every
-// committed entry. If it knows that all its entries are committed, the read is clean. Otherwise the
-// read is dirty, and the member asks the tail for the commit index.
+// Any member that holds a lease may serve reads, because its log has every committed entry. While
+// it is in the chain, entries commit only after it has stored them. If it is removed, the chain
+// commits nothing until its lease has ended.
+//
+// If the member knows that all its entries are committed, it answers at once (a clean read).
+// Otherwise it first asks the tail for the commit index (a dirty read).
 
 import type { VersionReply } from './message.ts';
 import type { ChainState, PendingRead } from './state.ts';
@@ -22,14 +24,18 @@ export function registerRead(state: ChainState, context: number): void {
   reads.push({ context, sinceMs: now, query: null });
 }
 
-/** Confirms the reads that can be answered, and asks the tail once for the others. */
+/**
+ * Confirms the reads that this node can answer alone. For the remaining reads, sends a single query
+ * to the tail for its commit index.
+ */
 export function driveReads(state: ChainState): void {
   const place = state.current;
   if (state.reads.length === 0 || place === null) return;
   const isClean = (state.isTail && state.hasBegun) || !hasDirtyVersion(state);
   const query = { id: state.lastQueryId + 1, last: state.log.last };
   confirm(state, (read) => {
-    // The entries that the read waits for may commit before the tail replies to the query.
+    // There is no need to wait for the tail's reply if all entries that this node had when it sent
+    // the query have been committed since.
     if (read.query !== null) return read.query.last <= state.commit;
     if (!isReadable(state, read.sinceMs)) return false;
     if (!isClean && !state.isTail) read.query = query;

@@ -1,6 +1,7 @@
-// Decides how the coordinator changes a chain. Stale reports and false failure detections cannot
-// lose a write, because of two rules. The head is always chosen from `Layout.complete`. A member
-// that leaves stays in `Layout.removed` until an epoch without that member has begun.
+// Decides how the coordinator changes a chain. Two rules keep this safe even if reports are stale
+// or a healthy node is believed to be down. First, the head is always a node with every committed
+// entry (`Layout.complete`). Second, a former member stays in `Layout.removed` until the chain has
+// committed an entry without it, so that commits wait for its read lease to end.
 
 import type { ChainPolicy } from '../base/chain-policy.ts';
 import type { Incarnation } from '../base/ids.ts';
@@ -9,13 +10,16 @@ import { type ChainNode, includes, isShort, type Layout } from './layout.ts';
 import { holdsData, place } from './placement.ts';
 import type { ChainReport } from './report.ts';
 
-/** Epochs start at 2, because a database created from a copy already uses term 1. */
+/**
+ * The epoch of a new chain. Epochs serve as log terms, and term 1 is taken by the initial state of
+ * a database that is created from a copy.
+ */
 const FIRST_EPOCH = 2;
 
 /** The default minimum chain length, which puts every acknowledged write on two disks. */
 const MINIMUM = 2;
 
-/** What the coordinator knows when it decides about one chain. */
+/** The inputs from which the coordinator computes a chain's next layout. */
 export interface Situation {
   /** The hash key that spreads different chains over different nodes. */
   readonly key: string;
@@ -23,15 +27,18 @@ export interface Situation {
   readonly cluster: readonly Member[];
   /** The status reports of the reachable nodes. */
   readonly reports: ReadonlyMap<Incarnation, ChainReport>;
-  /** Nodes whose predecessor could not reach them a short time ago. */
+  /** Nodes that recently failed to respond to their predecessor in the chain. */
   readonly suspects: readonly ChainNode[];
-  /** The node creating the database from a copy, or null. It stays a member until it is done. */
+  /**
+   * The node that is creating the database from a copy, or null if none is. That node stays in the
+   * chain until the database has been created.
+   */
   readonly maker: Incarnation | null;
   /** The lease duration for a new chain. */
   readonly leaseMs: number;
 }
 
-/** The layout that should follow `stored`; null when nothing should change, or nothing can. */
+/** Returns the layout that should replace `stored`, or null if no change is needed or possible. */
 export function nextLayout(stored: Layout | null, situation: Situation): Layout | null {
   const before = stored === null ? emptyLayout(situation) : withProgress(stored, situation);
   const { policy, key, reports, suspects } = situation;
@@ -57,7 +64,8 @@ export function nextLayout(stored: Layout | null, situation: Situation): Layout 
     epoch: isNew ? Math.max(before.epoch, ...all.map(({ epoch }) => epoch)) + 1 : before.epoch,
     order,
     joining: wanted.filter(isOutside),
-    // A chain below its minimum length commits nothing, so former members miss no commits.
+    // Former members normally stop being complete, because they miss new commits. They stay
+    // complete if the chain is too short to commit anything.
     complete: before.complete.filter((node) => isShort({ order, minimum }) || !isOutside(node)),
     removed: [...before.removed, ...before.order].filter(isOutside),
     minimum,
@@ -66,7 +74,9 @@ export function nextLayout(stored: Layout | null, situation: Situation): Layout 
 }
 
 /**
- * The placeholder before the first layout. If the database is empty, any node may become the head.
+ * Returns a layout without members, from which a new chain's first layout is derived. Any node may
+ * become the head of an empty database. If the database is created from a copy, only the node with
+ * that copy may.
  */
 function emptyLayout(situation: Situation): Layout {
   const { maker, leaseMs } = situation;
@@ -76,7 +86,10 @@ function emptyLayout(situation: Situation): Layout {
   return { revision: 0, epoch: FIRST_EPOCH - 1, ...lists, minimum: 0, leaseMs };
 }
 
-/** Updates `complete` and `removed` from the reports, or from an operator's forced restart. */
+/**
+ * Updates the layout's `complete` and `removed` lists from the nodes' reports. If an operator
+ * forced a restart and no complete node is usable, the node with the newest log counts as complete.
+ */
 function withProgress(layout: Layout, situation: Situation): Layout {
   const { reports, policy } = situation;
   const hasBegun = [...reports.values()].some((one) => one.epoch === layout.epoch && one.hasBegun);
@@ -95,7 +108,8 @@ function withProgress(layout: Layout, situation: Situation): Layout {
 }
 
 /**
- * Returns the next members, headed by a node with all committed entries; null if none is reachable.
+ * Returns the chain's next members, from head to tail. The head must have every committed entry, so
+ * the result is null if no such node is reachable.
  */
 function nextOrder(
   layout: Layout,

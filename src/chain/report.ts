@@ -4,22 +4,25 @@ import type { ChainState } from './state.ts';
 
 /** What a node tells the coordinator about one chain. */
 export interface ChainReport {
-  /** The flags below are about this epoch. */
+  /** The node's current epoch. The other fields describe the node's state in this epoch. */
   readonly epoch: Term;
   /** Index of the last entry in the node's log. */
   readonly lastIndex: Index;
   readonly lastEpoch: Term;
-  /** The node may have lost entries and must rejoin before it can be a member. */
+  /** Whether the node may have lost entries. If so, it must catch up before it can be a member. */
   readonly isRecovering: boolean;
-  /** The node should be removed if possible: its disk is full or slow, or it is stopping. */
+  /**
+   * Whether the node should leave the chain if possible, because its disk is full or slow, or
+   * because it is stopping.
+   */
   readonly isWeak: boolean;
-  /** The node restarted in this epoch and can be a member only in a later one. */
+  /** Whether the node restarted during this epoch. If so, it needs a new epoch to be a member. */
   readonly needsEpoch: boolean;
-  /** An entry of the epoch is committed. */
+  /** Whether the node knows that an entry of its current epoch has been committed. */
   readonly hasBegun: boolean;
-  /** The node has all entries that its predecessor reported as committed. */
+  /** Whether the node has all entries that its predecessor reported as committed. */
   readonly isCaughtUp: boolean;
-  /** The node is a member and its successor does not respond. */
+  /** Whether the node is a chain member whose successor does not respond. */
   readonly isBlocked: boolean;
 }
 

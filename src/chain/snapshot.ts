@@ -4,7 +4,10 @@ import type { Index } from '../raft/entry.ts';
 import { enterEpoch } from './epoch.ts';
 import type { ChainState } from './state.ts';
 
-/** Returns snapshot metadata for `index`. It has no members, since those are in the catalog. */
+/**
+ * Returns the metadata for a snapshot at `index`, or null if the index is outside the log. The
+ * configuration is empty, because a chain's members are stored in the catalog.
+ */
 export function markAt({ log }: ChainState, index: Index): SnapshotMark | null {
   const term = log.term(index);
   return term === null ? null : { index, term, config: EMPTY_CONFIG };
@@ -13,7 +16,7 @@ export function markAt({ log }: ChainState, index: Index): SnapshotMark | null {
 /** Handles a received snapshot. Returns whether the state machine must load it. */
 export function receiveSnapshot(state: ChainState, mark: SnapshotMark): boolean {
   const { index, term } = mark;
-  // The stored epoch must not be behind the log.
+  // Adopt the snapshot's epoch. A node's epoch must never be lower than that of its last entry.
   if (term > state.epoch) enterEpoch(state, term);
   if (index <= state.commit) return false;
   const isNew = !state.log.matches(mark);

@@ -12,7 +12,7 @@ import type { ChainNode, Layout } from './layout.ts';
 import type { Link } from './link.ts';
 import type { ChainMessage } from './message.ts';
 
-/** The settings of a chain core. */
+/** The settings for chain replication of one group on one node. */
 export interface ChainSettings extends ChainNode {
   readonly group: GroupId;
   /** Time to wait for the successor's reply before requesting it again. */
@@ -29,9 +29,9 @@ export interface ChainSettings extends ChainNode {
 
 /** A node's position and replication state in one epoch. It is discarded when the epoch ends. */
 export interface Place {
-  /** False while the node is still joining. */
+  /** Whether the node is a full member of the chain. False while it is still joining. */
   readonly isMember: boolean;
-  /** Where entries come from; null on the head. */
+  /** The node that sends entries to this one, or null if this node is the head. */
   readonly predecessor: NodeId | null;
   readonly tail: NodeId;
   /** The link to the successor or, on the tail, the links to the joining nodes. */
@@ -42,13 +42,12 @@ export interface Place {
   durableBefore: Index;
   /** The last commit index received from the predecessor; infinite until the first message. */
   commitBefore: Index;
-  /** The commit index that the predecessor was last sent. */
+  /** The commit index that this node last reported to its predecessor. */
   acknowledged: Index;
   replyDue: 'gap' | 'received' | null;
-  /**
-   * On the tail: removed nodes that may still serve reads, and the time when their leases expire.
-   */
+  /** Removed nodes that may still serve reads. The tail commits nothing until this set is empty. */
   readonly unfenced: Set<Incarnation>;
+  /** The time by which the read leases of all removed nodes will have expired. */
   readonly fencedAtMs: number;
 }
 
@@ -57,7 +56,10 @@ export interface PendingRead {
   readonly context: number;
   /** The time when the reads were registered, at or after their arrival. */
   readonly sinceMs: number;
-  /** The version query sent in this epoch and the last log index at that time, or null. */
+  /**
+   * The query sent to the tail for these reads, or null if none was sent in this epoch. `last` is
+   * this node's last log index when it sent the query.
+   */
   query: { readonly id: number; readonly last: Index } | null;
 }
 
@@ -82,8 +84,9 @@ export class ChainState {
   early: ChainMessage[] = [];
 
   commit: Index;
-  /** The last index passed to the state machine, and the last index it reported as applied. */
+  /** The last index passed to the state machine. */
   applying: Index;
+  /** The last index that the state machine has reported as applied. */
   applied: Index;
 
   now: number;
@@ -91,13 +94,13 @@ export class ChainState {
   confirmedMs: number = Number.NEGATIVE_INFINITY;
   reads: PendingRead[] = [];
   /**
-   * Id of the last version query. It starts at random, so replies from before a restart are
-   * ignored.
+   * Id of the last version query. Ids start at a random number, so that a late reply to a query
+   * from before a restart does not match a new query.
    */
   lastQueryId: number;
 
   fitness: Fitness = 'fit';
-  /** Entries that this node reported as durable may be missing. */
+  /** Whether this node may have lost entries that it had reported as durable. */
   recovering: boolean;
 
   /** The values last reported to the replica, used to detect changes. */
@@ -107,7 +110,8 @@ export class ChainState {
     const { mark, entries, hardState, recovering } = restored;
     this.settings = settings;
     this.commit = Math.max(restored.commit, mark.index, recovering ? 0 : restored.applied);
-    // In recovery, drop uncommitted entries: the lost entries may have overwritten them.
+    // If entries were lost, keep only those known to be committed. The rest could be stale entries
+    // that the lost ones had replaced.
     const kept = recovering ? entries.slice(0, this.commit - mark.index) : entries;
     this.log = new Log({ index: mark.index, term: mark.term }, kept);
     this.writes = new Writes(this.log.last);
@@ -144,7 +148,7 @@ export class ChainState {
     return this.place !== null && this.isOfEpoch(this.commit);
   }
 
-  /** The head is the leader: it executes the writes. */
+  /** The node's role in Raft terms. The head counts as the leader, because it executes writes. */
   get leadership(): Leadership {
     const { epoch: term, place, layout, settings } = this;
     if (this.current?.predecessor === null) return { term, role: 'leader', leader: settings.id };
@@ -157,7 +161,7 @@ export class ChainState {
     return this.log.term(index) === this.epoch;
   }
 
-  /** The common fields of a message to `to`. */
+  /** Returns the header fields (sender, receiver and epoch) for a message to node `to`. */
   envelope(to: NodeId): Pick<ChainMessage, 'from' | 'to' | 'epoch'> {
     return { from: this.settings.id, to, epoch: this.epoch };
   }

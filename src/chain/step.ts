@@ -1,5 +1,5 @@
 import type { Index } from '../raft/entry.ts';
-import { impossibleEntries } from '../raft/validate.ts';
+import { validateEntries } from '../raft/validate.ts';
 import type { Acknowledge, ChainMessage, Forward } from './message.ts';
 import { onVersionReply } from './reads.ts';
 import type { ChainState, Place } from './state.ts';
@@ -10,8 +10,8 @@ const EARLY_MAX = 32;
 /** Handles a message from another node. Never throws, even for invalid content. */
 export function step(state: ChainState, message: ChainMessage): void {
   if (message.epoch > state.epoch) {
-    // Buffer the message until the catalog announces its epoch. Messages with entries can be
-    // dropped, because a sender always begins with an empty `forward` message.
+    // Buffer the message until the catalog announces its epoch. There is no need to buffer entries.
+    // A sender starts each epoch with an empty `forward` message, and resends whatever is missing.
     if (message.kind === 'forward' && message.entries.length > 0) return;
     if (state.early.push(message) > EARLY_MAX) state.early.shift();
     return;
@@ -26,7 +26,8 @@ export function step(state: ChainState, message: ChainMessage): void {
       onAcknowledge(state, place, message);
       return;
     case 'version-query': {
-      // Until it commits in its own epoch, a tail does not know the previous tail's commit index.
+      // A new tail's commit index may be behind the previous tail's until it has committed an entry
+      // of this epoch. Do not answer before then.
       if (!state.isTail || !state.hasBegun) return;
       const reply = { queryId: message.queryId, commit: state.commit };
       state.outbox.send({ kind: 'version-reply', ...state.envelope(message.from), ...reply });
@@ -45,7 +46,7 @@ export function step(state: ChainState, message: ChainMessage): void {
 function onForward(state: ChainState, place: Place, message: Forward): void {
   const { previous, entries, from } = message;
   const { log } = state;
-  const reason = impossibleEntries({ previous, entries, term: message.epoch });
+  const reason = validateEntries({ previous, entries, term: message.epoch });
   if (reason !== null || [previous, ...entries].some((one) => differs(state, place, one))) {
     const text = reason ?? `Committed entries differ between node ${from} and this node`;
     state.outbox.protocolError(from, text);
@@ -55,7 +56,8 @@ function onForward(state: ChainState, place: Place, message: Forward): void {
     place.replyDue = 'gap';
     return;
   }
-  // Only a conflict truncates: a repeated, shorter message must not remove later entries.
+  // Truncate the log only at a conflicting entry, so that a late duplicate of an old message does
+  // not remove newer entries.
   const at = entries.findIndex((entry) => entry.index > place.verified && !log.matches(entry));
   if (at >= 0) {
     const index = previous.index + 1 + at;
@@ -78,7 +80,8 @@ function differs({ log }: ChainState, place: Place, { index, term }: Forward['pr
 function onAcknowledge(state: ChainState, place: Place, message: Acknowledge): void {
   const link = place.links.get(message.from);
   if (link === undefined || state.current === null) return;
-  // A member that restarted before it stored this epoch can be behind its successor.
+  // The successor can have more entries than this node, if this node restarted before it had synced
+  // the current epoch. Ignore acknowledgements beyond our own verified log.
   const received = Math.min(message.received, place.verified);
   const commit = Math.min(message.commit, received);
   if (!state.isTail) state.commit = Math.max(state.commit, commit);

@@ -8,8 +8,10 @@ import type { Leader, State } from './state.ts';
 /**
  * Commits the highest index that a quorum has stored, if its entry is from the current term. An
  * entry from an earlier term can be overwritten even when a majority has it (Raft §5.4.2, figure
- * 8), so it commits only with this leader's first entry. The leader counts itself only up to its
- * durable index (thesis 10.2.1); followers can form a quorum without it.
+ * 8), so it is committed only together with this leader's first entry.
+ *
+ * The leader counts towards the quorum only for entries that it has synced to disk (thesis 10.2.1).
+ * The followers can form a quorum without it.
  */
 export function maybeCommit(state: State, leader: Leader): void {
   const countedOf = (id: NodeId): Index => {

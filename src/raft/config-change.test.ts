@@ -21,7 +21,7 @@ function refusal(config: Config, ...steps: readonly ConfigStep[]): string {
 
 const THREE = configOf(['n1', 'n2', 'n3'], ['n4']);
 
-test('changeConfig() changes one voter directly', () => {
+test('changeConfig() changes a single voter without a joint configuration', () => {
   const promoted = changed(THREE, { kind: 'promote', id: 'n4' });
   assert.deepEqual(promoted.voters, ['n1', 'n2', 'n3', 'n4']);
   assert.deepEqual([promoted.votersOutgoing, promoted.learners], [[], []]);
@@ -117,7 +117,7 @@ test('changeConfig() rejects invalid changes', () => {
   assert.match(refusal(joint, { kind: 'remove', id: 'n2' }), /still in progress/);
 });
 
-test('changeConfig() leads to sound configurations with overlapping quorums', () => {
+test('changeConfig() produces valid configurations whose quorums overlap the old ones', () => {
   const kinds = fc.constantFrom('promote' as const, 'demote' as const, 'remove' as const);
   const id = fc.constantFrom('n1', 'n2', 'n3', 'n4', 'n5', 'n6');
   const step = fc.oneof(

@@ -10,7 +10,7 @@ export type ChangeOutcome =
 /**
  * Computes the next configuration. Adding or removing one voter is safe in one step, because the
  * old and new majorities overlap (thesis 4.1). Larger changes go through a joint configuration
- * (thesis 4.3), which the leader leaves automatically. `config` must not be joint.
+ * (thesis 4.3), which the leader ends automatically. The change is rejected if `config` is joint.
  */
 export function changeConfig(config: Config, change: ConfigChange): ChangeOutcome {
   if (isJoint(config)) return refuse('the previous membership change is still in progress');
@@ -19,7 +19,8 @@ export function changeConfig(config: Config, change: ConfigChange): ChangeOutcom
   const seen = new Set<NodeId>();
   for (const step of change.steps) {
     const id = stepId(step);
-    // Two steps for one id would either conflict or reuse the id (remove, then add).
+    // Allow one step per node. Two steps could contradict each other, or remove a node and add
+    // another one with the same id.
     if (seen.has(id)) return refuse(`node ${id} appears twice in the membership change`);
     seen.add(id);
     const text = draft.take(step);
@@ -46,7 +47,10 @@ export function leaveJoint(config: Config): Config {
   };
 }
 
-/** Builds a joint configuration. Outgoing voters remain members until it ends. */
+/**
+ * Builds the joint configuration that leads from `config` to `draft`. Voters that are being removed
+ * remain members until the joint configuration ends.
+ */
 function joint(config: Config, draft: Draft): Config {
   const { voters, learners, members } = draft.config();
   const outgoing = new Set(config.voters);
@@ -85,17 +89,17 @@ class Draft {
   }
 
   /**
-   * Returns why the draft is invalid, or null if it is valid. Every majority must include a node
-   * with data: with two witnesses, a committed entry could exist on witnesses only.
+   * Returns why this configuration is invalid, or null if it is valid. A witness votes but stores
+   * no data, so at most one is allowed. With two, a majority could consist of witnesses only.
    */
   problem(): string | null {
     const members = [...this.#members.values()];
     const witnesses = members.filter(({ role }) => role === 'witness').map(({ id }) => id);
     if (witnesses.length > 1) {
-      return `a cluster can have one witness at most: remove the witness ${witnesses[0]} first`;
+      return `a cluster can have at most one witness. Remove the witness ${witnesses[0]} first`;
     }
-    const isLeft = [...this.voters].some((id) => !witnesses.includes(id));
-    return isLeft ? null : 'no voter that stores data would be left';
+    const hasDataVoter = [...this.voters].some((id) => !witnesses.includes(id));
+    return hasDataVoter ? null : 'the cluster would have no voter that stores data';
   }
 
   /** Applies one step. Returns an error message, or null on success. */
@@ -118,8 +122,8 @@ class Draft {
     const present = this.#members.get(member.id);
     if (present !== undefined) {
       return present.incarnation === member.incarnation
-        ? `${member.id} is a member already`
-        : `${member.id} is a member with another data directory: remove that member first`;
+        ? `${member.id} is already a member`
+        : `${member.id} is already a member with another data directory. Remove it first`;
     }
     this.#learners.add(member.id);
     this.#members.set(member.id, member);
@@ -145,11 +149,11 @@ class Draft {
     const present = this.#members.get(member.id);
     if (present === undefined) return `${member.id} is not a member`;
     if (present.incarnation !== member.incarnation) {
-      return `${member.id} is a member with another data directory: remove that member first`;
+      return `${member.id} is already a member with another data directory. Remove it first`;
     }
     const isKept = (present.role === 'witness') === (member.role === 'witness');
     if (!isKept && member.role !== 'leaving') {
-      return `${member.id} joined as ${present.role}: remove it first to give it this role`;
+      return `${member.id} joined as ${present.role}. Remove it, then add it as ${member.role}`;
     }
     this.#members.set(member.id, member);
     return null;

@@ -41,7 +41,7 @@ test('decodeConfig() rejects truncated or malformed input without throwing', () 
   );
 });
 
-test('decodeConfig() skips fields of newer nodes, in a member and after all of them', () => {
+test('decodeConfig() skips unknown fields at the end of a member or of the configuration', () => {
   const config = configOf(['a']);
   const known = toHex(encodeConfig(config));
   const member = '0c0161013103613a3103613a32';
@@ -71,7 +71,7 @@ test('role and zone are encoded only if they differ from the defaults', () => {
   );
 });
 
-test('encodeConfig() writes the golden bytes', () => {
+test('encodeConfig() output matches the recorded bytes of the storage format', () => {
   assert.equal(toHex(encodeConfig(EMPTY_CONFIG)), '01000000000000');
   assert.equal(
     toHex(encodeConfig(configOf(['a'], ['b']))),

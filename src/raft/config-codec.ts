@@ -3,8 +3,9 @@ import type { MemberRole } from '../base/role.ts';
 import { type Config, type Member, PLAIN_ROLE } from './config.ts';
 
 /**
- * Version of the encoding; the decoder rejects other versions. New fields need no new version: they
- * are appended to the configuration or to a member, where older nodes skip them.
+ * Version of the configuration encoding. The decoder rejects other versions. A new field needs no
+ * new version if it goes at the end of the configuration or of a member, because older nodes ignore
+ * trailing bytes.
  */
 const CONFIG_FORMAT = 1;
 
@@ -83,7 +84,10 @@ function readMembers(reader: ByteReader): Member[] {
   });
 }
 
-/** Writes a member's role and zone. Omits both for a voter without a zone, as older nodes do. */
+/**
+ * Writes a member's role and zone. Writes nothing for a voter without a zone, which keeps the
+ * encoding identical to that of older versions.
+ */
 export function writeRole(writer: ByteWriter, { role, zone }: Pick<Member, 'role' | 'zone'>): void {
   if (role === 'voter' && zone === '') return;
   writer.u8(MEMBER_ROLES.indexOf(role)).text(zone);

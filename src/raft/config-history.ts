@@ -33,12 +33,15 @@ export class ConfigHistory {
     return this.#latest.config;
   }
 
-  /** The index of the current configuration's entry, or the log's start if it was compacted. */
+  /**
+   * The log index of the current configuration. If that entry has been compacted, this is the index
+   * of the last compacted entry.
+   */
   get currentIndex(): Index {
     return this.#latest.index;
   }
 
-  /** The configuration in force at `index`; null before the log's start. */
+  /** Returns the configuration in effect at `index`, or null if the log starts after `index`. */
   at(index: Index): Config | null {
     const point = this.#later.findLast((later) => later.index <= index);
     if (point !== undefined) return point.config;
@@ -59,7 +62,7 @@ export class ConfigHistory {
     this.#changed();
   }
 
-  /** Drops the configurations at and after `index`, after the log was truncated. */
+  /** Drops the configurations from `index` onward. Call it when the log is truncated there. */
   truncated(index: Index): void {
     while ((this.#later.at(-1)?.index ?? -1) >= index) this.#later.pop();
     this.#changed();

@@ -4,7 +4,10 @@ import type { MemberRole } from '../base/role.ts';
 /** A member of a group. Consensus depends only on its id and on whether it is a witness. */
 export interface Member {
   readonly id: NodeId;
-  /** Identifies the member's data directory. The same id with a new directory is rejected. */
+  /**
+   * Identifies the member's data directory. A node that has this member's id but a different data
+   * directory is rejected.
+   */
   readonly incarnation: Incarnation;
   readonly peerAddress: Address;
   readonly clientAddress: Address;
@@ -25,11 +28,11 @@ export interface Config {
   readonly voters: readonly NodeId[];
   readonly votersOutgoing: readonly NodeId[];
   readonly learners: readonly NodeId[];
-  /** Outgoing voters that become learners when the joint configuration is left. */
+  /** Voters that are being demoted. They become learners when the joint configuration ends. */
   readonly learnersNext: readonly NodeId[];
-  /** Leave the joint configuration as soon as it is committed. */
+  /** Whether the leader ends this joint configuration automatically once it is committed. */
   readonly autoLeave: boolean;
-  /** One record for each node in the lists above. */
+  /** The addresses and other details of every voter and learner. */
   readonly members: readonly Member[];
 }
 

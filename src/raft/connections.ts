@@ -5,9 +5,9 @@ import type { Fitness, State } from './state.ts';
 import { appointSuccessor, yieldLeadership } from './transfer.ts';
 
 /**
- * Handles a new connection to `peer`, which may have restarted. The leader verifies the peer's
- * earlier acknowledgements again before counting them: if the peer's disk silently lost entries, a
- * heartbeat must not report them as committed (this crashed etcd, see etcd #16220).
+ * Handles a new connection to `peer`. The peer may have restarted and silently lost entries, so the
+ * leader discards its earlier acknowledgements and probes its log again. Otherwise a heartbeat
+ * could tell the peer to commit entries that it no longer has (this crashed etcd, see etcd #16220).
  */
 export function connectionOpened(state: State, peer: NodeId, recovering: boolean): void {
   if (state.role.kind !== 'leader') return;
@@ -21,9 +21,10 @@ export function connectionOpened(state: State, peer: NodeId, recovering: boolean
 
 /**
  * Handles a closed connection. If `peer` was the leader, it has probably crashed, so this node
- * campaigns soon and stops rejecting other candidates. Pre-vote makes this harmless after a network
- * fault, because nodes that still hear from the leader reject the campaign. Disabled with leases,
- * which require followers to wait for the full election timeout.
+ * campaigns soon and stops rejecting other candidates (fast failover). If only the connection
+ * failed, this does no harm, because nodes that still hear from the leader do not grant a pre-vote.
+ *
+ * Fast failover is disabled with leases, which require followers to wait a full election timeout.
  */
 export function connectionClosed(state: State, peer: NodeId): void {
   unreachable(state, peer);
@@ -35,7 +36,7 @@ export function connectionClosed(state: State, peer: NodeId): void {
 
 /**
  * Starts an election early in a newly created group, so that its first clients do not wait for an
- * election timeout. Pre-vote makes this harmless if the other members are not running yet.
+ * election timeout. If the other members are not running yet, the pre-vote fails harmlessly.
  */
 export function standSoon(state: State): void {
   if (state.role.kind === 'follower' && state.leader === null) state.timer.failoverArmed = true;
@@ -43,7 +44,7 @@ export function standSoon(state: State): void {
 
 /**
  * Starts an election at the next tick if no leader is known. Used when a request arrives for an
- * idle group. Pre-vote makes this harmless if another node is already the leader.
+ * idle group. If another node is already the leader, the pre-vote fails harmlessly.
  */
 export function standNow(state: State): void {
   if (state.role.kind === 'follower' && state.leader === null) state.timer.dueMs = state.now;

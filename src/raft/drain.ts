@@ -53,7 +53,7 @@ export function takeApply(state: Pick<State, 'commit' | 'writes' | 'applying'>):
   return { after, through };
 }
 
-/** Returns `next` if it differs from the leadership last reported to the driver, else null. */
+/** Returns `next` if the term, role or leader changed since the last call, and null otherwise. */
 export function takeLeadership(
   state: { readonly told: { leadership: Leadership } },
   next: Leadership,
@@ -72,7 +72,10 @@ function takeConfig(state: State): Config | null {
   return state.config;
 }
 
-/** Returns the recovering flag if it changed since it was last reported, else null. */
+/**
+ * Returns whether the node is in recovering mode, or null if that has not changed since the last
+ * call.
+ */
 export function takeRecovering(state: {
   readonly recovering: boolean;
   readonly told: { recovering: boolean };

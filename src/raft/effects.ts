@@ -12,18 +12,22 @@ export interface SnapshotMark {
 }
 
 /**
- * One write for the journal. Writes are carried out in the order they were taken; when everything
- * up to `ticket` is durable the driver calls `ioDone(ticket)`.
+ * One write to the journal. The driver must perform writes in the order in which it gets them, and
+ * call `ioDone(ticket)` when this write and all earlier ones are durable.
  */
 export interface Write {
+  /** The sequence number of this write. */
   readonly ticket: number;
-  /** Null when unchanged. */
+  /** The new term and vote, or null if they did not change. */
   readonly hardState: HardState | null;
-  /** Set when a snapshot was installed: the log is emptied and restarts after this mark. */
+  /**
+   * The position of a newly installed snapshot, or null if there is none. The stored log must be
+   * emptied, and continues after this position.
+   */
   readonly installed: SnapshotMark | null;
   /** Entries to append. They replace any existing entries at or after the first one's index. */
   readonly entries: readonly Entry[];
-  /** Entries up to this mark may be deleted from the log. */
+  /** The position up to which stored entries may be deleted, or null if it did not change. */
   readonly compacted: SnapshotMark | null;
   /** The commit index. It is only a hint and does not have to be synced. */
   readonly commit: Index;
@@ -45,17 +49,21 @@ export interface Leadership {
   readonly leader: NodeId | null;
 }
 
-/** A confirmed read. The driver may serve it once the log is applied up to `index`. */
+/** A linearizable read that may be served as soon as the log is applied up to `index`. */
 export interface ConfirmedRead {
+  /** The id that the caller passed to `readIndex`. */
   readonly context: number;
   readonly index: Index;
-  /** Chain replication only: `dirty` if the node had to query the tail of the chain. */
+  /**
+   * Set only by chain replication. `dirty` means that the node had to ask the chain's tail for the
+   * commit index, and `clean` that it could answer alone.
+   */
   readonly version?: 'clean' | 'dirty';
 }
 
 /**
- * Asks the driver to send a snapshot, at `minimum` or later, to a follower that needs compacted
- * entries.
+ * Asks the driver to send a snapshot to a follower that needs entries which are no longer in the
+ * log. The snapshot must include all entries up to `minimum`.
  */
 export interface SnapshotRequest {
   readonly to: NodeId;
@@ -73,13 +81,14 @@ export interface Effects<Sent = Message> {
   readonly reads: readonly ConfirmedRead[];
   /** Ids of reads that failed because the leader is unknown or changed. Retry them. */
   readonly failedReads: readonly number[];
-  /** Not null when term, role or leader changed. */
+  /** The current term, role and leader, or null if none of them changed. */
   readonly leadership: Leadership | null;
-  /** Not null when the configuration in force changed. */
+  /** The new cluster configuration, or null if it did not change. */
   readonly config: Config | null;
   /**
-   * Not null when the node entered or left recovering mode. The driver reports the mode on new
-   * connections and persists it: `true` before performing `write`, `false` at any later time.
+   * True if the node entered recovering mode, false if it left the mode, and null if nothing
+   * changed. The driver announces the mode on new connections and stores it on disk. It must store
+   * `true` before it performs `write`, but may store `false` at any later time.
    */
   readonly recovering: boolean | null;
   readonly snapshots: readonly SnapshotRequest[];

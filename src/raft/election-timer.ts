@@ -3,10 +3,12 @@ import { drawTimeout } from './state.ts';
 import type { State } from './state.ts';
 
 /**
- * Base delay between failover campaigns, as a multiple of `failoverDelayMs` (D). When the
- * connection to the leader closes, the voters campaign in configuration order, D apart. A campaign
- * fails if the others have not noticed the loss yet. It is retried after [4 D, 8 D), enough for a
- * round trip and two disk syncs. The delay doubles until it reaches the election timeout.
+ * Delay before the first retry of a fast failover campaign, as a multiple of `failoverDelayMs`.
+ *
+ * When the connection to the leader closes, the voters campaign one after another. A campaign fails
+ * if the other voters have not yet noticed that the leader is gone. It is retried after one to two
+ * times this delay, which is enough for a round trip and two disk syncs. The delay doubles with
+ * each retry until it reaches the election timeout.
  */
 const FAILOVER_RETRY_DELAYS = 4;
 
@@ -41,7 +43,10 @@ export function cancelFailover(state: State): void {
   restartTimer(state);
 }
 
-/** Schedules an early campaign after the leader disconnected. Voters go in configuration order. */
+/**
+ * Schedules an early campaign after the leader disconnected. To avoid a split vote, voters campaign
+ * `failoverDelayMs` apart, in the order in which the configuration lists them.
+ */
 export function scheduleFailover(state: State): void {
   const { timer, settings, config, leader, id } = state;
   timer.failoverArmed = false;
@@ -61,9 +66,9 @@ export function postponeFailover(state: State): void {
 }
 
 /**
- * Shortens an unfit node's election timer after a pre-vote request from a node with an older log.
- * The unfit node may be the only one that can win and replicate the newest entries. It still pauses
- * briefly, so that fit nodes with the same entries can campaign first.
+ * Makes a node that is unfit to lead campaign soon, although it normally waits longer than others.
+ * Called when it rejects a candidate with an older log, because it may then be the only node that
+ * can win. It still pauses briefly, so that fit nodes with the same entries can campaign first.
  */
 export function shortenUnfitTimer(state: State): void {
   if (state.fitness !== 'unfit') return;

@@ -46,7 +46,7 @@ test('E1: a vote is sent only once it is durable, and an earlier crash discards 
   ]);
 });
 
-test('E2: term and vote are one record of one write', () => {
+test('E2: a new term and its vote are stored together in one write', () => {
   const cluster = Cluster.of(3);
   cluster.get('n2').autoIo = false;
   cluster.step(vote('n1', 'n2', 4, NOTHING));
@@ -56,7 +56,7 @@ test('E2: term and vote are one record of one write', () => {
   );
 });
 
-test('E3: entries of a later leader get a later ticket than the vote before them', () => {
+test('E3: a vote is written to disk before the entries of the leader that it elects', () => {
   const cluster = Cluster.of(3);
   const voter = cluster.get('n2');
   voter.autoIo = false;
@@ -78,7 +78,7 @@ test('E3: entries of a later leader get a later ticket than the vote before them
   assert.equal(cluster.take({ from: 'n2', kind: 'append-reply' }).length, 1);
 });
 
-test('E4: votes are requested only once the term is durable, so late grants are stale', () => {
+test('E4: a candidate syncs its term before requesting votes, so it never reuses a term', () => {
   const cluster = Cluster.of(3);
   const candidate = cluster.get('n1');
   candidate.autoIo = false;
@@ -96,7 +96,7 @@ test('E4: votes are requested only once the term is durable, so late grants are 
   cluster.timeout('n1');
   cluster.deliver({ kind: 'pre-vote' });
   cluster.deliver({ kind: 'pre-vote-reply' });
-  assert.equal(candidate.raft.currentTerm, 2, 'the second campaign has a term of its own');
+  assert.equal(candidate.raft.currentTerm, 2, 'the second campaign must use a new term');
   cluster.take({ kind: 'vote' });
   // A delayed vote from term 1 must not elect the candidate in term 2.
   cluster.step({ kind: 'vote-reply', from: 'n2', to: 'n1', term: 1, granted: true });
@@ -125,7 +125,7 @@ test('E4: earlier writes are durable before vote requests are sent', () => {
 
 test('E5: a learner grants votes, because it may not know of its promotion yet', () => {
   const cluster = new Cluster();
-  // n3 is promoted, and that is committed; n3 has not heard of it.
+  // n3 has been promoted to voter, but its own configuration still lists it as a learner.
   for (const id of ['n1', 'n2']) cluster.add(id, emptyImage(configOf(['n1', 'n2', 'n3'])));
   cluster.add('n3', emptyImage(configOf(['n1', 'n2'], ['n3'])));
   cluster.partition(['n2'], ['n1', 'n3']);
@@ -134,7 +134,7 @@ test('E5: a learner grants votes, because it may not know of its promotion yet',
   assert.equal(cluster.role('n1'), 'leader');
 });
 
-test('E6: the log comparison is lexicographic, terms first', () => {
+test('E6: a voter compares logs by their last term first, then by length', () => {
   const position = fc.record({ term: fc.nat({ max: 3 }), length: fc.integer({ min: 1, max: 5 }) });
   fc.assert(
     fc.property(position, position, (ours, theirs) => {
@@ -154,7 +154,7 @@ test('E6: the log comparison is lexicographic, terms first', () => {
 test('E7: a stale pre-vote is answered with the current term, which avoids a deadlock', () => {
   const cluster = new Cluster();
   const voters = ['n1', 'n2'];
-  // n1 has the longer log, n2 the higher term: each needs the other.
+  // Only n1 can win, because it has the longer log. But it must first learn n2's higher term.
   const long = emptyImage(configOf(voters));
   long.entries = logOf([1, 1]);
   long.hardState = { term: 1, vote: null };
@@ -247,7 +247,7 @@ test('E10: terms stay stable when only one of three nodes reaches both others', 
   assert.deepEqual([cluster.role('n1'), cluster.get('n1').raft.currentTerm], ['leader', 1]);
 });
 
-test('E11: a node isolated for a minute comes back with the term it left with', () => {
+test('E11: a node that is isolated for a minute does not increase its term', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.partition(['n3'], ['n1', 'n2']);
@@ -281,11 +281,11 @@ test('E13: a single voter elects itself after each restart, in a new term', () =
   const cluster = Cluster.of(1);
   const member = cluster.get('n1');
   const positions = new Set<string>();
-  for (let life = 1; life <= 100; life++) {
+  for (let start = 1; start <= 100; start++) {
     cluster.tick('n1');
     assert.equal(cluster.role('n1'), 'leader');
-    assert.equal(member.raft.currentTerm, life);
-    cluster.propose('n1', `life ${life}`);
+    assert.equal(member.raft.currentTerm, start);
+    cluster.propose('n1', `start ${start}`);
     for (const { index, term } of member.raft.entries(0, member.raft.status().last)) {
       positions.add(`${term}.${index}`);
     }
@@ -364,7 +364,7 @@ function everyMessage(term: Term): Message[] {
 test('E15: after a stall a follower reads queued messages before it times out', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
-  // The loop of n2 is blocked for three seconds; heartbeats wait in its sockets.
+  // Simulate a three-second stall of n2's event loop, during which it reads no heartbeats.
   cluster.now += 3000;
   cluster.tick('n2');
   assert.equal(cluster.role('n2'), 'follower');
@@ -373,14 +373,14 @@ test('E15: after a stall a follower reads queued messages before it times out', 
   cluster.deliver({ to: 'n2' });
   cluster.tick('n2');
   assert.equal(cluster.role('n2'), 'follower');
-  // If no heartbeat is queued, the follower starts an election one poll later.
+  // If no heartbeat is queued, the follower starts an election on the second tick.
   cluster.now += 3000;
   cluster.tick('n3');
   cluster.tick('n3');
   assert.equal(cluster.role('n3'), 'pre-candidate');
 });
 
-test('E15: a leader that was stalled reads the answers before it checks its quorum', () => {
+test('E15: after a stall a leader reads queued replies before it checks its quorum', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   for (let round = 0; round < 3; round++) {
@@ -423,12 +423,12 @@ test('E16: elections use a configuration as soon as it is appended', () => {
   cluster.crash('n1');
   cluster.timeout('n2');
   cluster.stabilize();
-  // n2 has the new configuration: n3's vote and its own are all it needs.
+  // n2 already uses the configuration without n1, so its own vote and n3's are enough.
   assert.equal(cluster.role('n2'), 'leader');
   assert.deepEqual(cluster.get('n2').raft.config.voters, ['n2', 'n3']);
 });
 
-test('E17: a leader that can send and not receive steps down within two election timeouts', () => {
+test('E17: a leader that can send but not receive steps down within two election timeouts', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.cut('n2', 'n1');
@@ -520,7 +520,7 @@ test('an unfit node with the newest entries is elected quickly and transfers lea
   assert.ok(cluster.get('n2').raft.commit > commit);
 });
 
-test('an unfit leader rejects proposals', () => {
+test('a leader marked as unfit to lead rejects proposals', () => {
   const cluster = Cluster.of(1);
   const { raft } = cluster.get('n1');
   raft.setFitness('unfit');
@@ -580,7 +580,7 @@ test('step() never throws on arbitrary messages', () => {
   );
 });
 
-test('a term that does not fit in the journal is not adopted', () => {
+test('a message with a term too large for the journal is rejected', () => {
   for (const term of [2 ** 32, Number.MAX_SAFE_INTEGER]) {
     const cluster = Cluster.of(3);
     const { raft } = cluster.get('n1');

@@ -38,13 +38,15 @@ export function campaign(state: State): void {
 
 /**
  * Whether this node has heard from a leader recently and must ignore vote requests (thesis 4.2.3).
- * False if the request comes from that leader, which must have stepped down (hashicorp/raft #605).
+ * Returns false if `asking`, the candidate, is that same leader. A leader asks for votes only after
+ * it has stepped down (hashicorp/raft #605).
  */
 export function hearsLeader(state: State, asking: NodeId): boolean {
   if (state.role.kind === 'leader') return true;
   const { contact, settings } = state;
   if (state.now - contact.heardMs >= settings.electionTimeoutMs) return false;
-  // Leases require followers to wait out the timeout, even after a disconnect or a restart.
+  // The leader's lease assumes that followers do not vote for a full election timeout, so neither a
+  // disconnect nor a restart may shorten that time.
   if (settings.leases) return contact.heardFrom !== asking;
   return state.leader !== null && state.leader !== asking && !contact.lost;
 }
@@ -57,7 +59,8 @@ export function onPreVote(state: State, message: PreVote): void {
   else if (!hearsLeader(state, to) && !isUpToDate(message.last, state.log.lastPosition)) {
     shortenUnfitTimer(state);
   }
-  // A grant carries the requested term. A rejection carries ours, so the sender can catch up.
+  // Grant with the term that the candidate proposed. Reject with our own term, so that a candidate
+  // that is behind can adopt it.
   const replyTerm = granted ? term : state.term;
   state.outbox.send({ kind: 'pre-vote-reply', from: state.id, to, term: replyTerm, granted });
 }

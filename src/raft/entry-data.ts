@@ -1,10 +1,13 @@
 import { assert, must } from '../base/assert.ts';
 import { NO_BYTES } from '../base/bytes.ts';
 
-/** Size of the first buffer; each further one has twice the size of the one before. */
+/** Size of the first buffer for entry data. Each new buffer is twice as large, up to a maximum. */
 const BUFFER_BYTES_MIN = 4_096;
 
-/** Maximum size of a shared buffer. Data of this size or larger keeps its own buffer. */
+/**
+ * Maximum size of a buffer shared by several entries. An entry at least this large is not copied,
+ * and stays in the buffer in which it arrived.
+ */
 const BUFFER_BYTES_MAX = 262_144;
 
 /** A buffer that holds the data starting at byte position `start`. */

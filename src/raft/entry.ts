@@ -21,9 +21,9 @@ export interface Position {
   readonly term: Term;
 }
 
-/** The state that a node must persist before it responds in a term (Raft figure 2). */
+/** The term and vote, which a node must persist before it responds to messages (Raft figure 2). */
 export interface HardState {
   readonly term: Term;
-  /** The node voted for in `term`, or null. */
+  /** The candidate that this node voted for in `term`, or null if it has not voted. */
   readonly vote: string | null;
 }

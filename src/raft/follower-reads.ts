@@ -20,7 +20,7 @@ export class FollowerReads {
     this.#lastId = between(random, 0, 2 ** 20) * 2 ** 32 + random.uint32();
   }
 
-  /** Registers a read for the next request. */
+  /** Queues the read with id `context`, to be included in the next request to the leader. */
   add(context: number): void {
     this.#waiting.push(context);
   }
@@ -34,7 +34,10 @@ export class FollowerReads {
     return id;
   }
 
-  /** Completes a request and returns its read contexts; empty if it is unknown or expired. */
+  /**
+   * Removes an answered request and returns the ids of its reads. Returns an empty list if the
+   * request is unknown or has expired.
+   */
   answered(requestId: number): readonly number[] {
     const request = this.#requests.get(requestId);
     this.#requests.delete(requestId);
@@ -42,8 +45,9 @@ export class FollowerReads {
   }
 
   /**
-   * Removes requests that are `timeoutMs` old and returns their contexts. Uses the same
-   * floating-point sum as `deadline()`, so that the two agree exactly.
+   * Removes the requests that are at least `timeoutMs` old, and returns the ids of their reads. The
+   * expiry time is computed exactly as in `Raft.deadline()`. Otherwise floating-point rounding
+   * could make the timer fire before any request has expired.
    */
   expired(now: number, timeoutMs: number): readonly number[] {
     const contexts: number[] = [];
@@ -61,7 +65,7 @@ export class FollowerReads {
     return null;
   }
 
-  /** Removes all pending reads and returns their contexts. */
+  /** Removes all pending reads and returns their ids. */
   takeAll(): readonly number[] {
     if (this.#waiting.length === 0 && this.#requests.size === 0) return [];
     const contexts = [...this.#requests.values()].flatMap((request) => request.contexts);

@@ -54,7 +54,10 @@ export function onAppend(state: State, message: Append): void {
   reply(state, message, { index: verified, hint: null });
 }
 
-/** Handles a heartbeat. A commit index beyond our log means that we lost acknowledged entries. */
+/**
+ * Handles a heartbeat. Its commit index never exceeds what this node has acknowledged, so an index
+ * beyond the end of the log means that this node has lost entries.
+ */
 export function onHeartbeat(state: State, message: Heartbeat): void {
   if (message.commit > state.log.last) enterRecovering(state);
   else commitTo(state, Math.min(message.commit, state.trusted));
@@ -72,10 +75,10 @@ export function onHeartbeat(state: State, message: Heartbeat): void {
 
 /**
  * Tells a stale leader the current term, by sending an append rejection with the special index 0.
- * The read sequence and timestamp are not echoed, because the leader could misinterpret them in a
- * later term.
+ * The reply does not echo `readSequence` and `sentAtMs`. If the receiver has been re-elected in the
+ * meantime, it could mistake them for a confirmation of its new leadership.
  */
-export function tellTerm(state: State, message: Append | Heartbeat): void {
+export function rejectStaleLeader(state: State, message: Append | Heartbeat): void {
   state.outbox.sendAfter(state.writes.hardStateTicket, {
     kind: 'append-reply',
     from: state.id,
@@ -91,8 +94,9 @@ export function tellTerm(state: State, message: Append | Heartbeat): void {
 }
 
 /**
- * Appends the entries that are new. Truncates only on a term conflict: a delayed, shorter append
- * must not remove entries acknowledged since (openraft lost a committed entry that way).
+ * Appends the entries that are not in the log yet. The log is truncated only where an entry has a
+ * different term. Otherwise an old append that arrives late could remove newer entries that were
+ * already acknowledged (openraft lost a committed entry that way).
  */
 function store(state: State, entries: readonly Entry[]): void {
   const { log } = state;

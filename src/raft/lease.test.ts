@@ -12,7 +12,7 @@ function leasesOf(cluster: Cluster): string[] {
     .map(({ id }) => id);
 }
 
-test('D6: a transfer ends the lease, and so does a TimeoutNow that may still arrive', () => {
+test('D6: a leadership transfer ends the lease, even if it is aborted after TimeoutNow', () => {
   const cluster = Cluster.of(3, { leases: true });
   cluster.elect('n1');
   cluster.run(100);
@@ -24,7 +24,7 @@ test('D6: a transfer ends the lease, and so does a TimeoutNow that may still arr
   const [late] = cluster.take({ kind: 'timeout-now' });
   assert.ok(late !== undefined);
   cluster.run(1500);
-  assert.ok(cluster.propose('n1', 'a').ok, 'the transfer was given up');
+  assert.ok(cluster.propose('n1', 'a').ok, 'the transfer must have been aborted');
   cluster.run(200);
   assert.deepEqual(leasesOf(cluster), [], 'the lease must stay disabled');
   // The delayed TimeoutNow elects n2, although all nodes heard from n1 recently.
@@ -112,7 +112,7 @@ test('a lease starts when the leader sent its message, not when the reply arrive
   assert.ok(!raft.leaseValid(sentAt + 900));
 });
 
-test('leaseValid() requires the option, leadership and a commit in the current term', () => {
+test('leaseValid() is true only with leases on, for a leader with a commit in its term', () => {
   const plain = Cluster.of(3);
   plain.elect('n1');
   plain.run(100);

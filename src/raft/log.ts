@@ -22,13 +22,18 @@ export function entryBytes(entry: Entry): number {
 export class Log {
   #start: Position;
   #data = new EntryData();
-  /** Parallel arrays with each entry's data end position, term and kind. */
+  /** The byte position at which each entry's data ends, in log order. */
   readonly #ends: number[] = [];
+  /** The term of each entry, in log order. */
   readonly #terms: Term[] = [];
+  /** The kind of each entry as an index into `KINDS`, in log order. */
   readonly #kinds: number[] = [];
-  /** Where the data of the first entry begins. */
+  /** The byte position at which the first entry's data begins. */
   #dataStart = 0;
-  /** Caches the last range read, since the disk and all followers usually need the same one. */
+  /**
+   * The last result of `entries()`. It is cached because the disk write and the appends to all
+   * followers usually need the same range.
+   */
   #memo: { after: Index; through: Index; entries: readonly Entry[] } | null = null;
 
   constructor(start: Position, entries: readonly Entry[]) {
@@ -41,7 +46,7 @@ export class Log {
     return this.#start;
   }
 
-  /** Index of the first entry held, or of the next one when there is none. */
+  /** Index of the first entry in the log. If the log is empty, the index of the next entry. */
   get first(): Index {
     return this.#start.index + 1;
   }
@@ -66,7 +71,10 @@ export class Log {
     return this.term(position.index) === position.term;
   }
 
-  /** Returns the entries in (after, through], which must exist. Do not modify the shared array. */
+  /**
+   * Returns the entries in (after, through], which must all be in the log. The returned array is
+   * shared with other callers and must not be modified.
+   */
   entries(after: Index, through: Index): readonly Entry[] {
     assert(
       after >= this.#start.index && through <= this.last && after <= through,
@@ -94,14 +102,17 @@ export class Log {
     return this.#end(through) - this.#end(after);
   }
 
-  /** Returns the highest index such that (after, index] fits in `bytesMax`; at least one entry. */
+  /**
+   * Returns the highest index such that the entries in (after, index] fit in `bytesMax`. The first
+   * entry is included even if it alone is too large.
+   */
   throughWithin(after: Index, bytesMax: number): Index {
     const limit = this.#end(after) + bytesMax;
     if (this.#end(this.last) <= limit) return this.last;
     return lastWhere(after + 1, this.last, (index) => this.#end(index) <= limit);
   }
 
-  /** Appends `entries[from..]`, which continue the log. */
+  /** Appends `entries.slice(from)`. The first of them must directly follow the log's last entry. */
   append(entries: readonly Entry[], from: number): void {
     let previous: Position = this.lastPosition;
     let end = this.#dataEnd(this.last);
@@ -152,8 +163,9 @@ export class Log {
 
   /**
    * Returns the largest index from `floor` to `position.index` whose term is at most
-   * `position.term`, or `floor - 1` if there is none. Later entries cannot match the other node's
-   * log, so each probe can skip a whole term (etcd's findConflictByTerm).
+   * `position.term`, or `floor - 1` if there is none. `position` comes from another node's log, so
+   * local entries with a higher term cannot match that log. This lets the search for the last
+   * common entry skip whole terms (etcd's findConflictByTerm).
    */
   lastNotNewer(position: Position, floor: Index): Index {
     const low = Math.max(floor, this.#start.index) - 1;
@@ -172,7 +184,10 @@ export class Log {
     this.#memo = null;
   }
 
-  /** Returns the cumulative size of the entries up to `index`. Only differences are meaningful. */
+  /**
+   * Returns a running total of entry sizes up to `index`. The total has an arbitrary origin, so use
+   * it only to subtract one result from another.
+   */
   #end(index: Index): number {
     return this.#dataEnd(index) + index * ENTRY_OVERHEAD_BYTES;
   }

@@ -21,7 +21,7 @@ function change(cluster: Cluster, id: string, ...steps: readonly ConfigStep[]): 
 
 const reasonOf = (answer: Answer): string => (answer.ok ? 'accepted' : answer.reason);
 
-test('M1: two leaders of four servers cannot each change the configuration', () => {
+test('M1: two successive leaders cannot both commit conflicting membership changes', () => {
   // Reproduces the bug in Ongaro's 2015 raft-dev post. As leader of term 1, n1 appends the removal
   // of n4 to its own log only.
   const cluster = Cluster.of(4);
@@ -87,7 +87,7 @@ test('M3: a node that restarts in a joint configuration needs both majorities', 
   assert.deepEqual(leader?.raft.config.votersOutgoing, []);
 });
 
-test('M3: a joint configuration is also restored from a snapshot mark', () => {
+test('M3: a joint configuration is restored from snapshot metadata', () => {
   const joint = { ...configOf(['n1', 'n2']), votersOutgoing: ['n3', 'n4'] };
   const restored = {
     ...emptyImage(),
@@ -105,7 +105,7 @@ test('M3: a joint configuration is also restored from a snapshot mark', () => {
   );
 });
 
-test('M4: concurrent changes are refused, and a joint configuration is always left', () => {
+test('M4: concurrent changes are rejected, and a joint configuration ends automatically', () => {
   const cluster = Cluster.of(3);
   cluster.add('n4', emptyImage());
   cluster.add('n5', emptyImage());
@@ -116,7 +116,7 @@ test('M4: concurrent changes are refused, and a joint configuration is always le
   cluster.run(100);
   const promote = ['n4', 'n5'].map((id): ConfigStep => ({ kind: 'promote', id }));
   assert.ok(change(cluster, 'n1', ...promote, { kind: 'remove', id: 'n1' }).ok);
-  // The joint configuration is committed. Changes are rejected until the final one commits too.
+  // Further changes are rejected while the joint configuration is in progress.
   assert.equal(reasonOf(change(cluster, 'n1', { kind: 'remove', id: 'n2' })), 'pending');
   cluster.deliver({ from: 'n1', kind: 'append' });
   cluster.deliver({ to: 'n1' });
@@ -142,7 +142,7 @@ test('M5: a leader that removes itself sends the commit index before stepping do
   assert.equal(cluster.leaders().length, 1);
 });
 
-test('M6: a leader that removed itself does not count itself', () => {
+test('M6: a leader that removed itself does not count towards the quorum', () => {
   const cluster = Cluster.of(2);
   cluster.elect('n1');
   assert.ok(change(cluster, 'n1', { kind: 'remove', id: 'n1' }).ok);
@@ -169,7 +169,7 @@ test('M7: a learner keeps receiving entries while other members change', () => {
   assert.equal(cluster.get('n4').applied, 4);
 });
 
-test('M8: of two voters one may remove the other while that one is down', () => {
+test('M8: in a group of two voters, the leader can remove the other while it is down', () => {
   // The configuration takes effect when appended, so the remaining voter is a quorum. etcd cannot
   // do this, because its configurations take effect when applied (#12359).
   const cluster = Cluster.of(2);
@@ -198,7 +198,7 @@ test('M9: a new node joins as a learner and does not reduce availability', () =>
   assert.equal(cluster.get('n1').applied, 3);
 });
 
-test('M11: the mark of a compaction carries the configuration of its index', () => {
+test('M11: compaction stores the configuration that was in effect at the compacted index', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.propose('n1', 'a');
@@ -225,7 +225,7 @@ test('M13: a voter that the others need for a majority cannot be removed', () =>
   cluster.crash('n2');
   cluster.run(3000);
   const answer = change(cluster, 'n1', { kind: 'remove', id: 'n3' });
-  assert.match(answer.ok ? '' : answer.detail, /^no majority .* can be reached$/);
+  assert.match(answer.ok ? '' : answer.detail, /cannot reach a majority/);
   cluster.run(10_000);
   cluster.propose('n1', 'a');
   cluster.run(100);
@@ -258,7 +258,7 @@ test('a removed follower learns of its removal and then receives no more message
   assert.equal(proposal.ok ? '' : proposal.reason, 'removed');
 });
 
-test('a removed follower that is down is forgotten after an election timeout', () => {
+test('the leader eventually stops replicating to a removed follower that is down', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.crash('n3');

@@ -24,8 +24,9 @@ export function syncPeers(state: State, leader: Leader): void {
 }
 
 /**
- * Acts on a committed configuration: leaves a joint configuration, or prepares to step down if the
- * leader is no longer a voter. Returns whether the current configuration changed.
+ * If the current configuration is committed, takes the next step of the membership change. That is
+ * to end a joint configuration or, if the leader is no longer a voter, to prepare to step down.
+ * Returns whether a new configuration was appended.
  */
 export function afterConfigCommitted(state: State, leader: Leader): boolean {
   if (state.configPending) return false;
@@ -39,12 +40,15 @@ export function afterConfigCommitted(state: State, leader: Leader): boolean {
   return false;
 }
 
-/** Drops removed peers that were told of their removal and, with `silentToo`, inactive ones. */
-export function dropRemoved(state: State, leader: Leader, silentToo: boolean): void {
+/**
+ * Stops replicating to removed members once they have been told that their removal is committed. If
+ * `includeInactive` is true, also gives up on removed members that do not respond.
+ */
+export function dropRemoved(state: State, leader: Leader, includeInactive: boolean): void {
   for (const progress of leader.peers.values()) {
     const { removedAt } = progress;
     if (removedAt === null || removedAt > state.commit) continue;
     const told = progress.match >= removedAt && progress.toldCommit >= removedAt;
-    if (told || (silentToo && !progress.recentlyActive)) leader.peers.delete(progress.id);
+    if (told || (includeInactive && !progress.recentlyActive)) leader.peers.delete(progress.id);
   }
 }

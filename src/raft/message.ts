@@ -39,7 +39,10 @@ export interface PreVoteReply extends Envelope {
 export interface Vote extends Envelope {
   readonly kind: 'vote';
   readonly last: Position;
-  /** Set in a leadership transfer: receivers vote even if their leader is alive (thesis 4.2.3). */
+  /**
+   * Whether the old leader requested this election. If so, receivers vote even though they have
+   * heard from that leader recently (thesis 4.2.3).
+   */
   readonly transfer: boolean;
 }
 
@@ -49,15 +52,24 @@ export interface VoteReply extends Envelope {
   readonly granted: boolean;
 }
 
-/** Replicates entries (Raft §5.3). An empty append is a probe or a commit index update. */
+/**
+ * Replicates entries to a follower (Raft §5.3). An append without entries checks whether the logs
+ * match, or delivers a new commit index.
+ */
 export interface Append extends Envelope {
   readonly kind: 'append';
   readonly previous: Position;
   readonly entries: readonly Entry[];
   readonly commit: Index;
-  /** The number of the leader's latest read round. The reply echoes it. */
+  /**
+   * The number of the leader's latest batch of reads. The follower echoes it, to confirm that the
+   * sender was still the leader after those reads arrived.
+   */
   readonly readSequence: number;
-  /** The leader's monotonic time at or before sending. The reply echoes it, for leases. */
+  /**
+   * The leader's monotonic time at or before sending. The follower echoes it, and the leader
+   * measures its lease from that time.
+   */
   readonly sentAtMs: number;
 }
 
@@ -69,14 +81,15 @@ export interface AppendReply extends Envelope {
    * that did not match. A rejection of index 0 only tells the receiver that its term is stale.
    */
   readonly index: Index;
-  /** Null if accepted; otherwise the position that the leader should probe next. */
+  /** The log position from which the leader should retry, or null if the append was accepted. */
   readonly hint: Position | null;
   /** The follower may have lost acknowledged entries and must not count towards a quorum. */
   readonly recovering: boolean;
   /** Whether the follower is suitable as leader; see `Fitness`. */
   readonly fit: boolean;
-  /** Echoed from the append, like `sentAtMs`. Both are 0 if there is nothing to echo. */
+  /** The `readSequence` of the append being answered, or 0 if this reply confirms no append. */
   readonly readSequence: number;
+  /** The `sentAtMs` of the append being answered, or 0 if this reply confirms no append. */
   readonly sentAtMs: number;
 }
 
@@ -104,7 +117,7 @@ export interface TimeoutNow extends Envelope {
   readonly lastIndex: Index;
 }
 
-/** A follower's request for a read index, which covers all entries committed so far. */
+/** A follower asks the leader for its commit index, in order to serve a linearizable read. */
 export interface ReadRequest extends Envelope {
   readonly kind: 'read-request';
   /** Identifies the request. A follower never reuses an id (etcd #20418). */
@@ -115,6 +128,9 @@ export interface ReadRequest extends Envelope {
 export interface ReadReply extends Envelope {
   readonly kind: 'read-reply';
   readonly requestId: number;
-  /** Null if the sender is no longer the leader; the read must be retried. */
+  /**
+   * The leader's commit index, or null if the sender cannot confirm the read as leader. The read
+   * must then be retried.
+   */
   readonly index: Index | null;
 }

@@ -17,7 +17,7 @@ const SCENARIOS: Record<string, Scenario> = {
     lossy: false,
     leases: false,
   },
-  'disks that forget': { voters: 3, spares: 1, raw: false, lossy: true, leases: false },
+  'disks that lose entries': { voters: 3, spares: 1, raw: false, lossy: true, leases: false },
   leases: { voters: 3, spares: 1, raw: true, lossy: false, leases: true },
 };
 

@@ -6,9 +6,9 @@ export interface RaftOptions {
   readonly id: NodeId;
   readonly group: GroupId;
   /**
-   * A follower starts an election after a random time between one and two times this value without
-   * a message from the leader. It should exceed ten heartbeat intervals and the longest event loop
-   * stall, and must be equal on all nodes of a group. Default: 1000.
+   * Minimum time without a message from the leader before a follower starts an election. The actual
+   * wait is random, up to twice this value. It should exceed ten heartbeat intervals and the
+   * longest event loop stall, and must be equal on all nodes of a group. Default: 1000.
    */
   readonly electionTimeoutMs?: number;
   /** Interval between the leader's heartbeats. Default: 100. */
@@ -16,8 +16,8 @@ export interface RaftOptions {
   /** Maximum bytes of entries in one append, unless a single entry is larger. Default: 1 MiB. */
   readonly appendBytesMax?: number;
   /**
-   * Maximum unacknowledged appends per follower. Default: 2, because a longer pipeline only
-   * prevents batching on a LAN (hashicorp/raft #541). Use 8 for round trips above 5 ms.
+   * Maximum unacknowledged appends per follower. Default: 2. On a LAN, a higher limit only splits
+   * the entries into smaller batches (hashicorp/raft #541). Use 8 for round trips above 5 ms.
    */
   readonly windowMessages?: number;
   /** Maximum unacknowledged bytes per follower. Default: 4 MiB. */
@@ -25,16 +25,17 @@ export interface RaftOptions {
   /** Proposals are rejected while more than this many bytes are uncommitted. Default: 64 MiB. */
   readonly uncommittedBytesMax?: number;
   /**
-   * How long the leader waits for an append that can carry a new commit index before it sends a
-   * separate message. 0 sends it immediately. Default: 5, which saves each follower one wake-up per
-   * write when there is a single client.
+   * How long the leader holds back a new commit index, hoping to send it with the next append
+   * instead of in a separate message. 0 sends it immediately. Default: 5. With a single client that
+   * writes continuously, the delay saves one message per follower and write.
    */
   readonly commitNoticeDelayMs?: number;
   /** Lets the leader serve reads without a round trip while it holds a lease. Default: false. */
   readonly leases?: boolean;
   /**
    * Starts a pre-vote when the connection to the leader closes, without waiting for the election
-   * timeout. Default: true. Always off with `leases`, which it would make unsafe.
+   * timeout. Default: true. Always off with `leases`, because a new leader could otherwise be
+   * elected while the old one still holds its lease.
    */
   readonly fastFailover?: boolean;
   /**

@@ -3,7 +3,10 @@ import type { Effects, SnapshotRequest } from './effects.ts';
 import type { Index } from './entry.ts';
 import type { Message } from './message.ts';
 
-/** A response to a follower's read request. Sent after the appends that carry the commit index. */
+/**
+ * A queued response to a follower's read request. It is sent after pending appends, so that the
+ * follower already knows the commit index when the response arrives.
+ */
 export interface ReadAnswer {
   readonly to: NodeId;
   readonly requestId: number;
@@ -39,12 +42,15 @@ export class Outbox<Sent = Message> {
     this.#filled.sendNow.push(message);
   }
 
-  /** Queues a message to send once the write `ticket` is durable, which it may already be. */
+  /** Queues a message that must not be sent before the write numbered `ticket` is durable. */
   sendAfter(ticket: number, message: Sent): void {
     this.#filled.sendAfter.push({ ticket, message });
   }
 
-  /** Drops the messages that wait for a write, on a term change. Raft tolerates lost messages. */
+  /**
+   * Drops the queued messages that wait for a disk write. Called when the term changes. This is
+   * safe, because Raft tolerates lost messages.
+   */
   dropDeferred(): void {
     this.#lists.sendAfter.length = 0;
   }

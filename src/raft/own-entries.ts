@@ -4,12 +4,15 @@ import type { Config } from './config.ts';
 import type { Entry, EntryKind, Index } from './entry.ts';
 import type { State } from './state.ts';
 
-/** Appends the leader's own commands; returns the index of the first. */
+/** Appends state machine commands to the leader's log. Returns the index of the first new entry. */
 export function appendCommands(state: State, payloads: readonly Uint8Array[]): Index {
   return append(state, 'normal', payloads);
 }
 
-/** Appends a new leader's no-op entry, whose commit also commits earlier entries (thesis 6.4). */
+/**
+ * Appends a new leader's no-op entry. Committing it also commits the entries left over from earlier
+ * terms (thesis 6.4).
+ */
 export function appendNoop(state: State): Index {
   return append(state, 'noop', [NO_BYTES]);
 }

@@ -36,7 +36,7 @@ function inRole(role: string): Cluster {
 }
 
 for (const role of ['follower', 'candidate', 'leader']) {
-  test(`§5.1: a server whose term is smaller than the other’s updates it: ${role}`, () => {
+  test(`§5.1: a ${role} adopts a higher term from a message`, () => {
     const cluster = inRole(role);
     cluster.step(append(7));
     assert.equal(cluster.get('n1').raft.currentTerm, 7);
@@ -104,7 +104,7 @@ test('§5.2: a follower that hears nothing over the election timeout begins an e
   assert.equal(cluster.role('n1'), 'pre-candidate');
 });
 
-test('§5.2: a candidate increments its term, votes for itself and asks the others', () => {
+test('§5.2: a candidate increments its term, votes for itself and requests votes', () => {
   const cluster = inRole('candidate');
   const { term, vote: own } = cluster.get('n1').raft.status();
   assert.deepEqual([term, own], [1, 'n1']);
@@ -155,7 +155,7 @@ test('§5.2: each server votes for at most one candidate in a term, first come f
   ]);
 });
 
-test('§5.2: a candidate that hears a leader of its term returns to follower state', () => {
+test('§5.2: a candidate becomes a follower when it hears from a leader of its term', () => {
   const cluster = inRole('candidate');
   cluster.step(append(1));
   assert.deepEqual([cluster.role('n1'), cluster.get('n1').raft.leader], ['follower', 'n2']);
@@ -175,7 +175,7 @@ test('§5.2: with a split vote each candidate times out and starts a new electio
   assert.deepEqual([cluster.role('n1'), cluster.get('n1').raft.currentTerm], ['candidate', 2]);
 });
 
-test('§5.2: election timeouts are drawn anew from [T, 2T)', () => {
+test('§5.2: each election timeout is random, between one and two times the setting', () => {
   const drawn = new Set<number>();
   const cluster = Cluster.of(3);
   for (let round = 0; round < 200; round++) {
@@ -265,7 +265,7 @@ test('§5.3: a follower rejects new entries if it lacks the preceding entry', ()
   assert.deepEqual(reply?.kind === 'append-reply' && reply.hint, ZERO);
 });
 
-test('§5.3: entries that conflict are deleted, and all that follow them', () => {
+test('§5.3: a follower deletes a conflicting entry and all entries after it', () => {
   const cluster = new Cluster();
   const image = emptyImage(configOf(['n1', 'n2', 'n3']));
   image.hardState = { term: 3, vote: null };
@@ -410,7 +410,7 @@ test('thesis 4.2.1: a learner receives entries but does not count towards a quor
   assert.equal(cluster.get('n1').raft.commit, 1);
 });
 
-test('thesis 6.2: a leader steps down when it hears no majority for too long', () => {
+test('thesis 6.2: a leader steps down when a majority stops responding', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.crash('n2');

@@ -11,7 +11,7 @@ import type { Index, Position } from './entry.ts';
  */
 export type ProgressState = 'probe' | 'replicate' | 'snapshot';
 
-/** Appends sent and not answered, oldest first. */
+/** The appends that a peer has not acknowledged yet, oldest first. */
 class Inflight {
   readonly #last: Index[] = [];
   readonly #bytes: number[] = [];
@@ -66,17 +66,20 @@ export class Progress {
   recovering = false;
   /** Whether the peer last reported itself as suitable to be leader. */
   fit = true;
-  /** The highest read round that the peer has confirmed. */
+  /** The highest `readSequence` that the peer has echoed in a reply. Used to confirm reads. */
   readEcho = 0;
   /** The send time, on the leader's clock, of the latest message that the peer answered. */
   sentAtEchoMs: number = Number.NEGATIVE_INFINITY;
   /** The highest commit index sent to the peer, capped at the last entry sent to it. */
   toldCommit: Index = 0;
-  /** Send the commit index without delay, because a read on this peer is waiting for it. */
+  /** Whether to send the commit index without delay, because a read on the peer waits for it. */
   noticeNow = false;
-  /** Send an empty append to check whether the peer has missed an append or lost entries. */
+  /** Whether to send an empty append, whose reply will show if the peer is missing entries. */
   verifyDue = false;
-  /** Index of the entry that removed the peer. The peer is dropped once told of its commit. */
+  /**
+   * Index of the configuration entry that removed the peer, or null if it is still a member. The
+   * leader keeps replicating to the peer until it has told it that this entry is committed.
+   */
   removedAt: Index | null = null;
   #matchAtHeartbeat: Index = 0;
 
@@ -101,7 +104,7 @@ export class Progress {
     return this.#snapshotIndex;
   }
 
-  /** The peer's match index for commit decisions; 0 while the peer is recovering. */
+  /** The index up to which this peer counts towards a commit quorum; 0 while it is recovering. */
   get counted(): Index {
     return this.recovering ? 0 : this.#match;
   }
@@ -184,7 +187,10 @@ export class Progress {
     return true;
   }
 
-  /** Whether a rejection at `index` is current, rather than a stale reply to be ignored. */
+  /**
+   * Whether the peer's rejection of an append at `index` still applies. Returns false for an
+   * outdated rejection, which the leader must ignore.
+   */
   rejects(index: Index): boolean {
     if (this.#state === 'snapshot') return false;
     if (this.#state === 'replicate') return index > this.#match;

@@ -10,9 +10,9 @@ import { hasQuorum, isJoint, participants } from './quorum.ts';
 import type { Leader, State } from './state.ts';
 
 /**
- * The entries were appended to the leader's log starting at `first`, but are not committed yet. The
- * proposal succeeded if the entry applied at its index has `term`, and failed if that entry has
- * another term. Until then the outcome is unknown.
+ * An accepted proposal. Its entries are in the leader's log starting at index `first`, but are not
+ * committed yet. The outcome is known once the entry at that index is applied. If its term equals
+ * `term`, the proposal succeeded. Otherwise another leader has overwritten it.
  */
 export interface Accepted {
   readonly ok: true;
@@ -42,7 +42,7 @@ export type ConfigProposal =
 export function refusal(state: State): RefusalReason | null {
   const leader = leaderOrRefusal(state);
   if (typeof leader === 'string') return leader;
-  // An unfit node is leader only until it can transfer leadership.
+  // A leader that is unfit to lead is only waiting to transfer leadership to another node.
   if (state.fitness === 'unfit') return 'transferring';
   const uncommitted = state.log.bytes(state.commit, state.log.last);
   return uncommitted > state.settings.uncommittedBytesMax ? 'overloaded' : null;
@@ -74,7 +74,7 @@ export function proposeConfig(state: State, change: ConfigChange): ConfigProposa
   const outcome = changeConfig(state.config, change);
   if (!outcome.ok) return { ok: false, reason: 'invalid', leader: known, detail: outcome.text };
   if (!canCommit(state, leader, outcome.config)) {
-    const detail = 'no majority of the new set of voters can be reached';
+    const detail = 'the leader cannot reach a majority of the voters in the new configuration';
     return { ok: false, reason: 'not-ready', leader: known, detail };
   }
   const first = appendConfig(state, outcome.config);
@@ -85,8 +85,9 @@ export function proposeConfig(state: State, change: ConfigChange): ConfigProposa
 }
 
 /**
- * Whether a quorum of the new configuration is reachable. A configuration takes effect when it is
- * appended, so without that quorum it could be neither committed nor reverted by a new leader.
+ * Whether a quorum of the new configuration is reachable. A configuration takes effect as soon as
+ * it is appended. Without its quorum, the group could neither commit it nor elect a leader that
+ * reverts it.
  */
 function canCommit({ id: self }: State, { peers }: Leader, config: Config): boolean {
   return hasQuorum(config, (id) => id === self || peers.get(id)?.isFollowing === true);

@@ -45,7 +45,7 @@ test('R11: a quorum is more than half of the voters, for sizes one to nine', () 
   }
 });
 
-test('voteResult() is won with a quorum of grants, and lost once that is impossible', () => {
+test('voteResult() returns "won" with a quorum of votes, "lost" once that is impossible', () => {
   const ballots = fc.array(fc.constantFrom(true, false, null), { minLength: 9, maxLength: 9 });
   fc.assert(
     fc.property(config, ballots, (members, cast) => {

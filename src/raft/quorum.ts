@@ -24,7 +24,7 @@ export function participants(config: Config): ReadonlySet<NodeId> {
   ]);
 }
 
-/** Whether the configuration needs majorities of two sets. */
+/** Whether this is a joint configuration, in which both the old and the new voters must agree. */
 export function isJoint(config: Config): boolean {
   return config.votersOutgoing.length > 0;
 }
@@ -50,7 +50,10 @@ export function voteResult(config: Config, votes: ReadonlyMap<NodeId, boolean>):
   return hasQuorum(config, (id) => votes.get(id) !== false) ? 'pending' : 'lost';
 }
 
-/** The voters' values, largest first. Shared by all calls of `majorityValue` (not reentrant). */
+/**
+ * A sort buffer that `majorityValue` reuses to avoid allocations. Because it is shared, calls of
+ * that function must not be nested.
+ */
 const scratch: number[] = [];
 
 function majorityValue(voters: readonly NodeId[], valueOf: (id: NodeId) => number): number {

@@ -60,24 +60,25 @@ export class Raft {
     step(this.#state, message, now);
   }
 
-  /** Why `propose` would refuse now; null when it would not. */
+  /** The reason why `propose` would reject a proposal now, or null if it would accept one. */
   get refusal(): RefusalReason | null {
     return refusal(this.#state);
   }
 
-  /** Appends commands, all or none; leader only. */
+  /** Appends all of the commands to the log, or none of them. Only the leader accepts them. */
   propose(payloads: readonly Uint8Array[]): Proposal {
     return propose(this.#state, payloads);
   }
 
-  /** Appends a change of membership; leader only, one at a time. */
+  /** Proposes a membership change. Only the leader accepts it, and only if no other is pending. */
   changeConfig(change: ConfigChange): ConfigProposal {
     return proposeConfig(this.#state, change);
   }
 
   /**
-   * Requests an index that covers all entries committed so far. Works in any role. The result is
-   * reported once, in `reads` or `failedReads`, identified by `context`, which must be unique.
+   * Starts a linearizable read by requesting an index that covers all entries committed so far.
+   * Works in any role. `context` is a unique id chosen by the caller. It later appears exactly
+   * once, in either `Effects.reads` or `Effects.failedReads`.
    */
   readIndex(context: number): void {
     registerRead(this.#state, context);
@@ -88,7 +89,7 @@ export class Raft {
     return transferLeadership(this.#state, to);
   }
 
-  /** Reports that every write up to `ticket` is durable. */
+  /** Reports that the write numbered `ticket` and all earlier writes are durable. */
   ioDone(ticket: number): void {
     const state = this.#state;
     state.writes.ioDone(ticket);
@@ -122,7 +123,10 @@ export class Raft {
     unreachable(this.#state, peer);
   }
 
-  /** Reports a new connection to `peer`, with the recovering flag that the peer announced. */
+  /**
+   * Reports a new connection to `peer`. `recovering` is true if the peer announced that it may have
+   * lost log entries.
+   */
   connectionOpened(peer: NodeId, recovering: boolean): void {
     connectionOpened(this.#state, peer, recovering);
   }
@@ -172,7 +176,7 @@ export class Raft {
     return index > this.#state.log.last ? null : this.#state.configs.at(index);
   }
 
-  /** Returns the mark for a snapshot taken at `index`, or null if the index is outside the log. */
+  /** Returns the metadata for a snapshot at `index`, or null if the index is outside the log. */
   markAt(index: Index): SnapshotMark | null {
     const term = this.term(index);
     const config = this.configAt(index);

@@ -11,7 +11,10 @@ export interface RemoteRead {
 export interface Round {
   /** The round's number. The leader sends it in appends and heartbeats; followers echo it. */
   readonly sequence: number;
-  /** The commit index when the round started, which was after all its reads were requested. */
+  /**
+   * The commit index when the round started. All reads in the round arrived before then, so they
+   * may be served at this index.
+   */
   readonly index: Index;
   readonly contexts: readonly number[];
   remotes: RemoteRead[];
@@ -22,8 +25,9 @@ export interface Round {
  * former leader must not confirm reads.
  */
 export class ReadRounds {
-  /** Reads requested since the last round started. */
+  /** Ids of the local reads requested since the last round started. */
   #contexts: number[] = [];
+  /** The followers' read requests received since the last round started. */
   #remotes: RemoteRead[] = [];
   /** Rounds that have started but are not confirmed yet, oldest first. */
   rounds: Round[] = [];
@@ -40,7 +44,7 @@ export class ReadRounds {
     this.#remotes.push(remote);
   }
 
-  /** Takes out the waiting remote reads for which `settle` returns true. */
+  /** Calls `settle` for each waiting follower request, and removes it if the call returns true. */
   settleRemotes(settle: (remote: RemoteRead) => boolean): void {
     if (this.#remotes.length > 0) {
       this.#remotes = this.#remotes.filter((remote) => !settle(remote));

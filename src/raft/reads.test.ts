@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { Cluster, memberOf } from './testing/cluster.suite.ts';
 import { emptyImage } from './testing/member.suite.ts';
 
-test('D1: a deposed leader that has not noticed confirms no read', () => {
+test('D1: a leader that does not know it was replaced does not confirm reads', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.partition(['n1'], ['n2', 'n3']);
@@ -56,9 +56,9 @@ test('D3: a request id is never reused, even after a restart', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   const ids = new Set<number>();
-  for (let life = 0; life < 5; life++) {
+  for (let start = 0; start < 5; start++) {
     for (let context = 0; context < 10; context++) {
-      cluster.readIndex('n2', life * 10 + context);
+      cluster.readIndex('n2', start * 10 + context);
       for (const message of cluster.take({ kind: 'read-request' })) {
         assert.ok(message.kind === 'read-request');
         ids.add(message.requestId);
@@ -108,7 +108,7 @@ test('D4: an answer to an older message does not confirm a newer read', () => {
   assert.equal(cluster.read(1), 1);
 });
 
-test('D4: a read that comes while a round is under way waits for the next', () => {
+test('D4: a read that arrives during a round of heartbeats waits for the next round', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.readIndex('n1', 1);
@@ -138,7 +138,7 @@ test('D5: neither learners nor removed voters confirm reads', () => {
   assert.deepEqual([cluster.read(1), cluster.read(2)], [2, 2]);
 });
 
-test('D5: in a joint configuration both halves confirm', () => {
+test('D5: in a joint configuration a read needs a majority of both voter sets', () => {
   const cluster = Cluster.of(3);
   cluster.add('n4', emptyImage());
   cluster.add('n5', emptyImage());
@@ -173,7 +173,7 @@ test('D11: a leadership transfer request returns immediately in every role', () 
   assert.equal(ask('n1', null), 'not-leader');
   cluster.partition(['n1'], ['n2', 'n3']);
   cluster.timeout('n1');
-  assert.equal(ask('n1', 'n2'), 'not-leader', 'a pre-candidate');
+  assert.equal(ask('n1', 'n2'), 'not-leader', 'a pre-candidate must reject the request');
   cluster.heal();
   cluster.elect('n2');
   assert.equal(ask('n2', 'n9'), 'no-target');
@@ -200,7 +200,7 @@ test('D12: a follower receives the read index even if it has not applied it yet'
   assert.equal(cluster.get('n2').applied, 2);
 });
 
-test('D13: reads of a leader that steps down fail, and late answers change nothing', () => {
+test('D13: pending reads fail when the leader steps down, even if replies arrive later', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.readIndex('n1', 1);
@@ -234,7 +234,7 @@ test('readIndex() on a single voter is always confirmed immediately', () => {
   }
 });
 
-test('readIndex() of a leader that became the only voter meanwhile does not hang', () => {
+test('a pending read is confirmed when the leader becomes the only voter', () => {
   const cluster = Cluster.of(2);
   cluster.elect('n1');
   cluster.crash('n2');
@@ -246,7 +246,7 @@ test('readIndex() of a leader that became the only voter meanwhile does not hang
   assert.equal(cluster.read(1), 1);
 });
 
-test('a recovering follower confirms nothing, not even its own read', () => {
+test('a recovering follower does not count towards a read quorum, even for its own read', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.propose('n1', 'a');

@@ -33,22 +33,28 @@ export function onReadReply(state: State, message: ReadReply): void {
   else for (const context of contexts) state.outbox.confirmRead(context, message.index);
 }
 
-/** Starts a round for the waiting reads, unless a round is already in progress. */
+/**
+ * Sends a round of heartbeats to confirm the waiting reads, unless a round is already in progress.
+ * Then answers the reads that are confirmed.
+ */
 export function driveReads(state: State, leader: Leader): void {
   const { reads } = leader;
   if (reads.waiting && committedInTerm(state, leader)) {
-    settleByRequest(state, leader);
+    confirmByRequest(state, leader);
     if (reads.waiting && reads.rounds.length === 0) {
       reads.start(++state.readSequence, state.commit);
       sendHeartbeats(state, leader, 'voters');
     }
   }
-  // Check even without a reply, because a single voter is a quorum by itself.
+  // Check now instead of waiting for a reply, because a sole voter is a quorum by itself.
   confirmReads(state, leader);
 }
 
-/** Starts a read round on a periodic heartbeat, even if the previous round is unconfirmed. */
-export function joinHeartbeat(state: State, leader: Leader): void {
+/**
+ * Lets the periodic heartbeat that is about to be sent confirm the waiting reads. This starts a new
+ * read round even if the previous one is still unconfirmed.
+ */
+export function startReadRound(state: State, leader: Leader): void {
   if (!leader.reads.waiting || !committedInTerm(state, leader)) return;
   leader.reads.start(++state.readSequence, state.commit);
 }
@@ -77,7 +83,10 @@ export function askLeader(state: State): void {
   state.outbox.send({ kind: 'read-request', from, to, term, requestId });
 }
 
-/** Sends read replies to followers, after the messages that carry the commit index. */
+/**
+ * Sends the queued read replies. Call it after sending appends, so that followers learn the commit
+ * index first.
+ */
 export function sendReadAnswers(state: State): void {
   for (const { to, requestId, index } of state.outbox.takeReadAnswers()) {
     const { id: from, term } = state;
@@ -86,11 +95,12 @@ export function sendReadAnswers(state: State): void {
 }
 
 /**
- * Counts a follower's read request as that follower's confirmation, for this read only. Both the
- * follower and the leader were in this term after the read began. If the two form a quorum, as in a
- * group of three, no newer leader can have been elected before the read.
+ * Answers followers' read requests without a round of heartbeats where possible. A request proves
+ * that its sender was still in this term after the read began, and so was the leader. If these two
+ * nodes form a quorum, as in a group of three, no newer leader can have been elected before the
+ * read.
  */
-function settleByRequest(state: State, leader: Leader): void {
+function confirmByRequest(state: State, leader: Leader): void {
   leader.reads.settleRemotes((remote) => {
     const settled = isConfirmedBy(state, leader, { remote, sequence: Number.POSITIVE_INFINITY });
     if (settled) answer(state, leader, remote, state.commit);
@@ -103,7 +113,10 @@ function finish(state: State, leader: Leader, round: Round): void {
   for (const remote of round.remotes) answer(state, leader, remote, round.index);
 }
 
-/** Answers the round's remote reads that have a quorum when the requesting follower is counted. */
+/**
+ * Answers followers' reads in a round that has no quorum yet. Each follower counts as one more
+ * confirmation for its own request, which may complete the quorum for that request.
+ */
 function finishRemotes(state: State, leader: Leader, round: Round): void {
   if (round.remotes.length === 0) return;
   const { sequence, index } = round;

@@ -6,9 +6,10 @@ import type { State } from './state.ts';
 // Recovering mode: this node may have lost entries that it acknowledged. It must not help to elect
 // a leader that lacks them, so it does not vote or campaign, and its acknowledgements do not count.
 //
-// The lost entries may also have overwritten stale entries that are now visible again. A matching
-// newer entry therefore does not prove that earlier ones match: Log Matching (Raft 5.3) holds only
-// for complete logs. So every entry after `trusted` is compared with the leader's log again.
+// If the lost entries had replaced older ones, those stale entries may now be back in the log. So
+// one entry that matches the leader's no longer proves that all earlier entries match (Log
+// Matching, Raft 5.3). Every entry after `State.trusted` is therefore compared with the leader's
+// log again.
 
 /** Enters recovering mode, after acknowledged entries were found to be missing. */
 export function enterRecovering(state: State): void {
@@ -25,10 +26,10 @@ export function trust(state: State, verified: Index): void {
 }
 
 /**
- * Checks whether recovery is complete after an append verified the log up to `verified`. If that
- * reaches the leader's commit index, and the entry there is from the leader's term, this node has
- * every committed entry: the leader was elected without its vote and so has them all. Recovering
- * mode ends once these entries are durable.
+ * Checks whether recovery is complete, now that the log matches the leader's up to `verified`. Two
+ * conditions together prove that this node has every committed entry: `verified` reaches the
+ * leader's commit index, and the entry at that index is from the leader's term. Recovering mode
+ * then ends as soon as these entries are durable.
  */
 export function considerRecovered(state: State, message: Append, verified: Index): void {
   if (!state.recovering || state.recoveredTicket !== null) return;

@@ -220,7 +220,7 @@ test('R7: the number of probes is at most the number of terms, for any two logs'
   );
 });
 
-test('R8: the window is free again after a thousand disconnections', () => {
+test('R8: a thousand disconnections do not leak space in the flow-control window', () => {
   const cluster = Cluster.of(2);
   cluster.elect('n1');
   const { raft } = cluster.get('n1');
@@ -299,8 +299,8 @@ test('R12: an entry that is rewritten during its write waits for the second writ
     { index: 1, term: 2, kind: 'normal', data: bytesOf('x') },
     { index: 2, term: 3, kind: 'noop', data: bytesOf('') },
   ];
-  // Three writes, with entries as (term, index): (1, 1); then (2, 1), which replaces it; then (3,
-  // 2).
+  // Cause three writes. The first stores entry 1, the second replaces it with an entry of term 2,
+  // and the third adds entry 2.
   cluster.step(append(1, [0, 0], first));
   cluster.step({ ...append(2, [0, 0], other), from: 'n3' });
   cluster.step({ ...append(3, [0, 0], again), from: 'n1' });
@@ -334,7 +334,7 @@ test('R12: an entry that is overwritten before it is written is never acknowledg
   );
 });
 
-test('R13: a heartbeat with a commit index beyond the log means recovering, not a crash', () => {
+test('R13: a follower starts recovery if a heartbeat commits entries that it lacks', () => {
   const cluster = follower(1, [1, 1]);
   const { raft } = cluster.get('n2');
   const beat = { kind: 'heartbeat', from: 'n1', to: 'n2', term: 1, commit: 7 } as const;
@@ -407,7 +407,7 @@ test('R15: proposals are rejected while too many bytes are uncommitted', () => {
   assert.ok(cluster.propose('n1', 'y').ok);
 });
 
-test('R16: a rejected proposal names the leader, and reads fail when it is lost', () => {
+test('R16: a rejected proposal names the leader, and reads fail if the leader is cut off', () => {
   const cluster = Cluster.of(3);
   assert.deepEqual(cluster.propose('n1', 'a'), { ok: false, reason: 'not-leader', leader: null });
   cluster.elect('n1');
@@ -483,7 +483,11 @@ test('takeEffects() batches proposals into one write and one message per followe
   for (const message of appends) {
     assert.ok(message.kind === 'append');
     assert.equal(message.entries.length, 1000);
-    assert.equal(message.entries, leader.writes[0]?.entries, 'nothing is copied twice');
+    assert.equal(
+      message.entries,
+      leader.writes[0]?.entries,
+      'the entries must be shared, not copied',
+    );
   }
 });
 
@@ -503,7 +507,7 @@ test('the commit index is sent after commitNoticeDelayMs, or with the next appen
   assert.equal(raft.commit, 3);
 });
 
-test('an unreachable peer gets one probe until it answers a heartbeat', () => {
+test('an unreachable peer is sent no appends until it answers a heartbeat', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   const { raft } = cluster.get('n1');
@@ -517,7 +521,7 @@ test('an unreachable peer gets one probe until it answers a heartbeat', () => {
   assert.equal(cluster.get('n3').raft.status().last, 11);
 });
 
-test('entries beyond appendBytesMax travel in several appends within the window', () => {
+test('a batch larger than appendBytesMax is split into several appends', () => {
   const cluster = Cluster.of(2, { appendBytesMax: 1000, windowMessages: 3 });
   const leader = cluster.elect('n1');
   leader.raft.propose(Array.from({ length: 100 }, () => bytesOf('x'.repeat(76))));

@@ -10,17 +10,19 @@ export function onAppendReply(state: State, leader: Leader, message: AppendReply
   const progress = leader.peers.get(message.from);
   if (progress === undefined) return;
   const { index, hint } = message;
-  // A rejection of index 0 only reports the peer's term, which we have reached since.
+  // A peer rejects index 0 only to tell a stale leader the current term. This node is in that term
+  // by now, so there is nothing to do.
   if (hint !== null && index === 0) return;
   if (hint === null && index > state.log.last) {
     const reason = `${message.from} acknowledged entry ${index}; the log ends at ${state.log.last}`;
     state.outbox.protocolError(message.from, reason);
     return;
   }
-  noteAnswer(state, progress, message);
+  recordReply(state, progress, message);
   if (hint === null) accepted(state, progress, index);
   else if (progress.rejects(index)) {
-    // Skip the entries between the hint and `index`: their terms cannot match ours.
+    // Use the peer's hint to skip back over all entries that cannot match its log, instead of
+    // retrying one entry at a time.
     const { start } = state.log;
     const common =
       hint.index < start.index ? hint.index : state.log.lastNotNewer(hint, start.index);
@@ -35,13 +37,13 @@ export function onAppendReply(state: State, leader: Leader, message: AppendReply
 export function onHeartbeatReply(state: State, leader: Leader, message: HeartbeatReply): void {
   const progress = leader.peers.get(message.from);
   if (progress === undefined) return;
-  noteAnswer(state, progress, message);
+  recordReply(state, progress, message);
   progress.heartbeatAnswered();
   maybeCommit(state, leader);
   confirmReads(state, leader);
 }
 
-function noteAnswer(state: State, progress: Progress, answer: AppendReply | HeartbeatReply): void {
+function recordReply(state: State, progress: Progress, answer: AppendReply | HeartbeatReply): void {
   progress.recentlyActive = true;
   progress.readEcho = Math.max(progress.readEcho, answer.readSequence);
   if (answer.sentAtMs > 0) {
@@ -59,7 +61,8 @@ function accepted(state: State, progress: Progress, index: number): void {
     progress.becomeReplicate();
   } else if (progress.state === 'snapshot') {
     if (progress.match >= state.log.start.index) progress.becomeReplicate();
-    // The peer installed the snapshot, but the log was compacted further. It needs a newer one.
+    // The peer installed the snapshot, but our log has since been compacted beyond it. Probe again,
+    // which will request a newer snapshot.
     else if (progress.match >= progress.snapshotIndex) progress.becomeProbe(progress.match + 1);
   }
 }

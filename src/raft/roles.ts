@@ -8,7 +8,10 @@ import { participants } from './quorum.ts';
 import { ReadRounds } from './read-rounds.ts';
 import type { Leader, State } from './state.ts';
 
-/** Becomes a follower of `leader` (null if unknown) in `term`. Fails a leader's pending reads. */
+/**
+ * Becomes a follower of `leader` (null if unknown) in `term`. If this node was the leader, its
+ * pending reads fail.
+ */
 export function becomeFollower(state: State, term: Term, leader: NodeId | null): void {
   assert(term >= state.term, () => `Term cannot go back from ${state.term} to ${term}`);
   if (state.role.kind === 'leader') failLeaderReads(state, state.role.reads);
@@ -27,7 +30,7 @@ export function becomePreCandidate(state: State): void {
   redrawTimer(state);
 }
 
-/** Becomes a candidate in the next term and votes for itself. The vote counts once durable. */
+/** Becomes a candidate in the next term. Its vote for itself counts once it is synced to disk. */
 export function becomeCandidate(state: State): void {
   assert(state.role.kind !== 'leader', () => 'A leader cannot start an election');
   assert(state.promotable, () => `${state.id} is not allowed to start an election`);
@@ -38,7 +41,7 @@ export function becomeCandidate(state: State): void {
   redrawTimer(state);
 }
 
-/** Becomes the leader and appends a no-op entry, whose commit also commits all earlier entries. */
+/** Becomes the leader and appends a no-op entry. Committing that entry commits all earlier ones. */
 export function becomeLeader(state: State): void {
   assert(state.role.kind === 'candidate', () => `A ${state.role.kind} cannot become leader`);
   const { settings } = state;

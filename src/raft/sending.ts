@@ -3,7 +3,10 @@ import type { Progress } from './progress.ts';
 import { isVoter } from './quorum.ts';
 import type { Leader, State } from './state.ts';
 
-/** Sends each peer new entries, as far as its window allows, and the commit index if it is due. */
+/**
+ * Sends new entries to each peer, as far as flow control allows. If no entries have carried a new
+ * commit index to a peer in time, sends it in an empty append.
+ */
 export function sendAppends(state: State, leader: Leader): void {
   const { noticeDueMs } = leader;
   const due =
@@ -15,12 +18,12 @@ export function sendAppends(state: State, leader: Leader): void {
     sendEntries(state, progress);
     if (progress.state === 'replicate') {
       const notice = due || progress.noticeNow;
-      if (progress.verifyDue || (notice && isUntold(state, progress))) {
+      if (progress.verifyDue || (notice && needsCommitNotice(state, progress))) {
         sendAppend(state, progress, progress.next - 1);
       }
     }
     progress.noticeNow = false;
-    untold ||= isUntold(state, progress);
+    untold ||= needsCommitNotice(state, progress);
   }
   if (!untold) leader.noticeDueMs = null;
   else if (due || noticeDueMs === null) {
@@ -32,7 +35,8 @@ export function sendAppends(state: State, leader: Leader): void {
 export function sendHeartbeats(state: State, leader: Leader, who: 'all' | 'voters'): void {
   for (const progress of leader.peers.values()) {
     if (who === 'voters' && !isVoter(state.config, progress.id)) continue;
-    // Cap at `match`: the peer's later entries may differ, and a heartbeat does not check them.
+    // Let the peer commit only entries that are known to match ours. Its later entries may differ,
+    // and a heartbeat does not compare logs.
     const commit = Math.min(progress.match, state.commit);
     progress.toldCommit = Math.max(progress.toldCommit, commit);
     state.outbox.send({
@@ -64,7 +68,7 @@ function sendEntries(state: State, progress: Progress): void {
   }
 }
 
-/** Returns the last index that fits in one append starting after `after`. */
+/** Returns the last index that fits in one append message whose first entry is `after + 1`. */
 function throughOf(state: State, after: Index): Index {
   const { log, settings } = state;
   if (after >= log.last || after < log.start.index) return after;
@@ -96,8 +100,8 @@ function sendAppend(state: State, progress: Progress, through: Index): void {
   progress.sent(through, log.bytes(after, through));
 }
 
-/** Whether the peer was sent entries that it does not yet know to be committed. */
-function isUntold(state: State, progress: Progress): boolean {
+/** Whether entries sent to the peer have been committed without the peer being told yet. */
+function needsCommitNotice(state: State, progress: Progress): boolean {
   return (
     progress.state === 'replicate' &&
     progress.toldCommit < Math.min(state.commit, progress.next - 1)

@@ -37,7 +37,7 @@ test('a snapshot that matches the log advances the commit index and is not insta
   assert.equal(member.raft.status().last, 6);
 });
 
-test('S9: an older snapshot, or one of the same index, changes nothing', () => {
+test('S9: a snapshot at or below the commit index is ignored', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.propose('n1', 'a', 'b');
@@ -280,7 +280,7 @@ test('recovering: the leader resets the progress of a peer that reconnects with 
   assert.equal(beat?.kind === 'heartbeat' && beat.commit, 0);
 });
 
-test('recovering: recovery ends without new writes, however the commit index arrives', () => {
+test('recovering: recovery ends in an idle group if a heartbeat brings the commit index', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.propose('n1', 'a', 'b');

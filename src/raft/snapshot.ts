@@ -14,8 +14,8 @@ import type { State } from './state.ts';
  */
 export function receiveSnapshot(state: State, mark: SnapshotMark): boolean {
   const { index, term } = mark;
-  // Snapshots arrive out of band, possibly before any message of their term. The current term must
-  // not be lower than the log's last term.
+  // Snapshots travel separately from Raft messages, so this node may not know the snapshot's term
+  // yet. Adopt it, because a node's term must never be lower than that of its last log entry.
   if (term > state.term) becomeFollower(state, term, null);
   const install = index > state.commit && state.role.kind !== 'leader';
   const known = install && index <= state.trusted && state.log.matches({ index, term });
@@ -51,7 +51,8 @@ export function compact(state: State, index: Index): void {
     index <= state.applied,
     () => `Cannot compact to entry ${index}: the last applied entry is ${state.applied}`,
   );
-  // After log loss the state machine can be ahead of the log; the term at `index` is then unknown.
+  // If this node lost log entries, `index` may be applied but missing from the log or not verified
+  // yet. Skip the compaction in that case, because the entry's term is unknown.
   if (index <= state.log.start.index || index > Math.min(state.log.last, state.trusted)) return;
   const term = must(state.log.term(index), () => `No term at ${index}`);
   state.log.compact(index);

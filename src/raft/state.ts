@@ -25,7 +25,7 @@ export interface Restored {
   readonly commit: Index;
   /** The last index that the state machine has applied. */
   readonly applied: Index;
-  /** Storage found that acknowledged entries may be missing. */
+  /** Whether the storage layer found that entries which this node acknowledged may be missing. */
   readonly recovering: boolean;
   /** Set if the log on disk is unusable. The first write then replaces it. */
   readonly replacesLog?: true;
@@ -48,26 +48,35 @@ export interface PreCandidate {
 export interface Candidate {
   readonly kind: 'candidate';
   readonly votes: Map<NodeId, boolean>;
-  /** The write that persists the candidate's own vote. The vote counts once it is durable. */
+  /**
+   * The number of the disk write that stores the candidate's vote for itself. The vote counts once
+   * that write is durable.
+   */
   readonly ticket: number;
 }
 
 /** State of the leader of the current term. */
 export interface Leader {
   readonly kind: 'leader';
-  /** Index of this term's first entry. Once it commits, `commit` is up to date (thesis 6.4). */
+  /**
+   * Index of the first entry of this leader's term. Until it is committed, the leader's commit
+   * index may be behind that of the previous leader (thesis 6.4).
+   */
   readonly firstOwn: Index;
   /** Replication progress of every other member. */
   readonly peers: Map<NodeId, Progress>;
   readonly reads: ReadRounds;
   transfer: Transfer | null;
-  /** Whether TimeoutNow was sent in this term. It can arrive late, so leases stay disabled. */
+  /**
+   * Whether this leader has sent TimeoutNow. That message can arrive late and start an election at
+   * any time, so leases stay disabled for the rest of the term.
+   */
   timeoutNowSent: boolean;
   heartbeatDueMs: number;
   quorumDueMs: number;
   /** Deadline for sending the commit index to followers; null if they all have it. */
   noticeDueMs: number | null;
-  /** This leader's removal is committed. It notifies the followers and then steps down. */
+  /** Whether this leader's removal is committed. If so, it tells the followers and steps down. */
   leaving: boolean;
 }
 
@@ -83,7 +92,7 @@ export interface Transfer {
  * How suitable a node is as leader.
  *
  * - `fit`: no restrictions.
- * - `limited`: it can lead, but transfers leadership to a fit member (its disk is full).
+ * - `limited`: its disk is full, for example. It can lead, but hands over to a fit member.
  * - `unfit`: its data is wrong or absent. It leads only if no other node can, because it may have
  *   the only copy of the newest entries. It rejects proposals and transfers leadership as soon as a
  *   follower has caught up.
@@ -94,23 +103,36 @@ export type Fitness = 'fit' | 'limited' | 'unfit';
 export interface ElectionTimer {
   /** When to start an election. A node that may not campaign clears its known leader instead. */
   dueMs: number;
-  /** Between one and two election timeouts, chosen randomly at each role change (Raft §5.2). */
+  /**
+   * The timer's duration. It is chosen randomly at each role change, normally between one and two
+   * times `electionTimeoutMs` (Raft §5.2).
+   */
   timeoutMs: number;
   /**
    * Number of fast failover campaigns since the connection to the leader closed. Null if no fast
    * failover is in progress, or if its retries are exhausted.
    */
   failoverCampaigns: number | null;
-  /** The connection to the leader just closed. The next tick schedules an early campaign. */
+  /**
+   * Whether the next tick must schedule an early campaign, because the connection to the leader
+   * closed or the group is new.
+   */
   failoverArmed: boolean;
 }
 
 /** This node's most recent contact with a leader. */
 export interface LeaderContact {
-  /** Time and sender of the last leader message. Kept across terms, because leases rely on it. */
+  /**
+   * When the last message from a leader arrived. A term change does not reset it, because that
+   * leader's lease may still be running.
+   */
   heardMs: number;
+  /** The leader that this node last heard from, or null if it has heard none since it started. */
   heardFrom: NodeId | null;
-  /** The leader disconnected after its last message, so this node may vote for other candidates. */
+  /**
+   * Whether the leader has disconnected since its last message. If so, this node may vote for
+   * another candidate without waiting for the election timeout.
+   */
   lost: boolean;
 }
 
@@ -143,7 +165,7 @@ export class State {
 
   now: number;
   lastTickMs: number;
-  /** The previous tick ran late, so its timeout check was postponed; see timing.ts. */
+  /** Whether the previous tick ran late and therefore postponed its timeout check (timing.ts). */
   timeoutCheckDeferred = false;
   readonly timer: ElectionTimer;
   readonly contact: LeaderContact;
@@ -152,9 +174,15 @@ export class State {
   fitness: Fitness = 'fit';
 
   recovering: boolean;
-  /** Recovering mode ends when this write is durable. Null until the log has caught up. */
+  /**
+   * The number of the disk write whose completion ends recovering mode. Null until the log has
+   * caught up with the leader's.
+   */
   recoveredTicket: number | null = null;
-  /** The index up to which the log is verified. Infinite unless recovering; see recovery.ts. */
+  /**
+   * In recovering mode, the index up to which the log is known to match the leader's. Infinity
+   * otherwise. See recovery.ts.
+   */
   trusted: Index = Number.POSITIVE_INFINITY;
 
   /** Number of read rounds started by this process, across all terms. */
@@ -186,14 +214,16 @@ export class State {
     const told = Math.max(restored.commit, mark.index);
     const committed = Math.max(told, restored.applied);
     this.recovering = restored.recovering || committed > this.log.last;
-    // After log loss, the remaining entries may differ from those applied, so ignore `applied`.
+    // If entries were lost, the log may have stale entries in place of the applied ones. The
+    // applied index must then not be used to mark them as committed.
     this.commit = Math.min(restored.recovering ? told : committed, this.log.last);
     if (this.recovering) this.trusted = this.commit;
     this.applied = restored.applied;
     this.applying = restored.applied;
     this.now = context.now;
     this.lastTickMs = context.now;
-    // Leases are not persisted, so assume that a leader was heard from just before the restart.
+    // A leader may still hold a lease that this node confirmed before restarting. That is not
+    // stored on disk, so assume that this node has only just heard from a leader.
     this.contact = { heardMs: context.now, heardFrom: null, lost: false };
     const timeoutMs = drawTimeout(settings, context.random);
     // A single voter campaigns immediately. It still holds an election, to get a new term (openraft
@@ -232,9 +262,9 @@ export class State {
   }
 
   /**
-   * Whether this node may start an election. A voter whose removal is not committed yet may: if it
-   * has the longest log and the others need its vote, no other node can win (thesis 4.2.2). Its own
-   * vote does not count in that election.
+   * Whether this node may start an election. This includes a removed voter until its removal is
+   * committed. If it has the longest log and the others need its vote, it is the only node that can
+   * win (thesis 4.2.2). Its own vote does not count in that election.
    */
   get promotable(): boolean {
     return (this.isVoter || this.#wasVoter) && !this.recovering && !this.writes.installing;

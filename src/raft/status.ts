@@ -20,7 +20,10 @@ export interface RaftStatus {
   readonly first: Index;
   readonly last: Index;
   readonly config: Config;
-  /** Index of the current configuration's entry. It is committed when `commit` reaches it. */
+  /**
+   * Log index of the current configuration. The configuration is committed if `commit` is at least
+   * this index.
+   */
   readonly configIndex: Index;
   readonly recovering: boolean;
   /** The target of the leadership transfer in progress, or null. */

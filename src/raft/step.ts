@@ -6,13 +6,13 @@ import {
   onVote,
   onVoteReply,
 } from './election.ts';
-import { acceptLeader, onAppend, onHeartbeat, tellTerm } from './following.ts';
+import { acceptLeader, onAppend, onHeartbeat, rejectStaleLeader } from './following.ts';
 import type { Message } from './message.ts';
 import { onReadReply, onReadRequest } from './reads.ts';
 import { onAppendReply, onHeartbeatReply } from './replies.ts';
 import { becomeFollower } from './roles.ts';
 import type { State } from './state.ts';
-import { impossible } from './validate.ts';
+import { validateMessage } from './validate.ts';
 
 /** Processes a received message. Never throws, even if the message is invalid. */
 export function step(state: State, message: Message, now: number): void {
@@ -23,7 +23,7 @@ export function step(state: State, message: Message, now: number): void {
     state.outbox.protocolError(message.from, reason);
     return;
   }
-  const reason = impossible(message);
+  const reason = validateMessage(message);
   if (reason !== null) {
     state.outbox.protocolError(message.from, reason);
     return;
@@ -38,7 +38,8 @@ function stepNewer(state: State, message: Message): boolean {
     case 'pre-vote':
       return !hearsLeader(state, message.from);
     case 'pre-vote-reply':
-      // A grant carries the proposed term, which has not started yet, so do not adopt it.
+      // A granted pre-vote only repeats the term that we proposed, which has not started yet. So
+      // adopt the term only from a rejection.
       if (!message.granted) becomeFollower(state, message.term, null);
       return true;
     case 'vote':
@@ -62,16 +63,16 @@ function stepNewer(state: State, message: Message): boolean {
 }
 
 /**
- * Handles a message from an older term by replying with the current term where the sender needs it.
- * This makes a stale leader step down. It also updates a pre-candidate with a lower term but a
- * longer log, which could otherwise block elections forever.
+ * Handles a message from an older term, by replying with the current term if the sender needs it. A
+ * stale leader then steps down. A pre-candidate adopts the term, which matters if it has the
+ * longest log and is the only node that can win an election.
  */
 function stepOlder(state: State, message: Message): void {
   const { id: from, term } = state;
   switch (message.kind) {
     case 'append':
     case 'heartbeat':
-      tellTerm(state, message);
+      rejectStaleLeader(state, message);
       return;
     case 'pre-vote':
       state.outbox.send({ kind: 'pre-vote-reply', from, to: message.from, term, granted: false });

@@ -2,7 +2,7 @@ import { scheduleFailover } from './election-timer.ts';
 import { onElectionTimeout } from './election.ts';
 import { dropRemoved } from './membership.ts';
 import { hasQuorum } from './quorum.ts';
-import { joinHeartbeat } from './reads.ts';
+import { startReadRound } from './reads.ts';
 import { becomeFollower } from './roles.ts';
 import { sendHeartbeats } from './sending.ts';
 import type { Leader, State } from './state.ts';
@@ -19,12 +19,12 @@ export function tick(state: State, now: number): void {
   else expireReads(state);
 }
 
-/** The time at which the next tick has something to do. */
+/** Returns the time at which the next timer is due and `tick` must be called. */
 export function deadline(state: State): number {
   const { role, timer } = state;
   if (state.timeoutCheckDeferred || timer.failoverArmed) return state.lastTickMs;
   if (role.kind === 'leader') {
-    // The quorum check needs no deadline of its own: it runs on a heartbeat tick.
+    // `quorumDueMs` is left out, because the ticks for heartbeats also run the quorum check.
     return Math.min(
       role.heartbeatDueMs,
       role.noticeDueMs ?? Number.POSITIVE_INFINITY,
@@ -41,15 +41,16 @@ function tickLeader(state: State, leader: Leader): void {
   // Align to multiples of the interval, so that all groups of a node send heartbeats together.
   const { heartbeatIntervalMs } = state.settings;
   leader.heartbeatDueMs = (Math.floor(state.now / heartbeatIntervalMs) + 1) * heartbeatIntervalMs;
-  joinHeartbeat(state, leader);
+  startReadRound(state, leader);
   sendHeartbeats(state, leader, 'all');
 }
 
 /**
  * Checks the election timeout on a follower, or the quorum on a leader. After this process stalls
  * (a blocked event loop, a paused VM), timers fire before queued messages are read, so healthy
- * peers would appear to be down. A late tick therefore postpones the check until after one I/O
- * poll. It never does so twice in a row, or a driver that ticks slowly would never run the check.
+ * peers would appear to be down. A late tick therefore postpones the check until those messages
+ * have been read. The check is never postponed twice in a row, so it still runs if every tick is
+ * late.
  */
 function checkTimeouts(state: State, late: boolean): void {
   const { role, timer } = state;

@@ -23,7 +23,7 @@ test('D10: leadership moves every 200 ms under load, and nothing is lost', () =>
   assert.equal(machine.filter(({ kind }) => kind === 'normal').length, committed);
 });
 
-test('a transfer with duplicated and delayed messages moves at most once', () => {
+test('duplicated and delayed TimeoutNow messages start only one election', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.get('n1').raft.transferLeadership('n2');
@@ -92,7 +92,7 @@ test('the default transfer target is the most up-to-date follower', () => {
   assert.equal(cluster.role('n3'), 'leader');
 });
 
-test('a leader that becomes limited transfers leadership once, to a fit member', () => {
+test('a leader whose fitness becomes "limited" transfers leadership to a fit member', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.get('n2').raft.setFitness('limited');
@@ -107,7 +107,7 @@ test('a leader that becomes limited transfers leadership once, to a fit member',
   assert.deepEqual([cluster.role('n3'), cluster.get('n3').raft.currentTerm], ['leader', 2]);
 });
 
-test('a limited leader keeps leading until another member becomes fit', () => {
+test('a leader with "limited" fitness keeps leading until another member becomes fit', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
   cluster.get('n2').raft.setFitness('limited');
@@ -122,7 +122,7 @@ test('a limited leader keeps leading until another member becomes fit', () => {
   assert.deepEqual([cluster.role('n2'), raft.currentTerm], ['leader', 2]);
 });
 
-test('a limited member that is elected hands over before it commits anything else', () => {
+test('a member with "limited" fitness transfers leadership as soon as it is elected', () => {
   const cluster = Cluster.of(3);
   cluster.get('n1').raft.setFitness('limited');
   cluster.timeout('n1');
@@ -134,7 +134,7 @@ test('a limited member that is elected hands over before it commits anything els
   assert.notEqual(cluster.role('n1'), 'leader');
 });
 
-test('a limited leader hands over to another limited member when it is asked to', () => {
+test('a requested transfer succeeds even if all members have "limited" fitness', () => {
   const cluster = Cluster.of(3);
   for (const { raft } of cluster.running()) raft.setFitness('limited');
   cluster.elect('n1');

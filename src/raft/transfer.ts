@@ -4,7 +4,7 @@ import type { Progress } from './progress.ts';
 import { isVoter } from './quorum.ts';
 import type { Leader, State } from './state.ts';
 
-/** Whether a leadership transfer was started. Its success shows later as a change of leader. */
+/** Whether a leadership transfer was started. To see if it succeeds, watch for a new leader. */
 export type TransferOutcome =
   | { readonly ok: true }
   | {
@@ -24,7 +24,8 @@ export function transferLeadership(state: State, to: NodeId | null): TransferOut
   if (role.transfer !== null) return { ok: false, reason: 'transferring' };
   const target = to === null ? bestTarget(state, role) : role.peers.get(to);
   if (target === undefined || !isSuitable(state, target)) return { ok: false, reason: 'no-target' };
-  // A target that is not fit would either not campaign or transfer leadership straight back.
+  // Do not hand over to a node that is less fit to lead. It would either not campaign, or transfer
+  // leadership straight back.
   if (state.fitness === 'fit' && !target.fit) return { ok: false, reason: 'no-target' };
   role.transfer = { to: target.id, abortAtMs: null, sent: false };
   return { ok: true };
@@ -48,7 +49,10 @@ export function continueTransfer(state: State, leader: Leader): void {
   sendTimeoutNow(state, leader, transfer.to);
 }
 
-/** Aborts a transfer after an election timeout. Proposals resume; leases may stay disabled. */
+/**
+ * Aborts a leadership transfer that has lasted for an election timeout, so that the leader accepts
+ * proposals again.
+ */
 export function checkTransfer(state: State, leader: Leader): void {
   const { transfer } = leader;
   if (transfer === null) return;
@@ -69,8 +73,9 @@ function sendTimeoutNow(state: State, leader: Leader, to: NodeId): void {
 }
 
 /**
- * Picks a transfer target among the followers whose log reaches `least`, preferring fit ones, then
- * the highest match index. Followers that are not replicating are skipped, as they may be down.
+ * Picks the follower to transfer leadership to, among those with all entries up to index `least`.
+ * Prefers followers that are fit to lead, and then the most up-to-date one. Followers that are not
+ * replicating are skipped, as they may be down.
  */
 function bestTarget(state: State, leader: Leader, least: Index = 0): Progress | undefined {
   let best: Progress | undefined;

@@ -9,13 +9,13 @@ const TERM_MAX = 0xffffffff;
  * Returns why a message is invalid, or null if it is valid. Numbers are checked here as well as in
  * the decoder, because a value such as NaN would break comparisons.
  */
-export function impossible(message: Message): string | null {
+export function validateMessage(message: Message): string | null {
   if (!isTerm(message.term)) return `Invalid term ${message.term} in ${message.kind} message`;
-  if (message.kind === 'append') return impossibleAppend(message);
-  return hasCounts(message) ? null : `Invalid number in ${message.kind} message`;
+  if (message.kind === 'append') return validateAppend(message);
+  return hasValidNumbers(message) ? null : `Invalid number in ${message.kind} message`;
 }
 
-function hasCounts(message: Exclude<Message, Append>): boolean {
+function hasValidNumbers(message: Exclude<Message, Append>): boolean {
   switch (message.kind) {
     case 'pre-vote':
     case 'vote':
@@ -38,16 +38,19 @@ function hasCounts(message: Exclude<Message, Append>): boolean {
   }
 }
 
-function impossibleAppend(message: Append): string | null {
+function validateAppend(message: Append): string | null {
   const { previous } = message;
   if (!isPosition(previous) || !isCount(message.commit) || !isEcho(message)) {
     return 'Invalid number in append message';
   }
-  return impossibleEntries(message);
+  return validateEntries(message);
 }
 
-/** Returns an error unless indices are consecutive and terms neither decrease nor exceed `term`. */
-export function impossibleEntries({
+/**
+ * Returns why the entries of an append are invalid, or null if they are valid. Their indices must
+ * be consecutive, and their terms must neither decrease nor exceed the sender's `term`.
+ */
+export function validateEntries({
   previous,
   entries,
   term,
@@ -82,7 +85,7 @@ function isEcho(echo: { readonly readSequence: number; readonly sentAtMs: number
   return isCount(echo.readSequence) && Number.isFinite(echo.sentAtMs);
 }
 
-/** Whether `value` is a term that fits in the journal. Adopting a larger one would crash. */
+/** Whether `value` is a valid term. A term too large for the journal would crash the node. */
 function isTerm(value: number): boolean {
   return isCount(value) && value <= TERM_MAX;
 }

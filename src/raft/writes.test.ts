@@ -17,7 +17,7 @@ type Step =
 /** A reference model of a disk that completes writes in order. */
 class Model {
   written = 0;
-  /** The entries of each pending write, and the entries on disk. */
+  /** The entries of each pending write, oldest write first. */
   readonly queue: Entry[][] = [];
   disk: Entry[] = [];
 
@@ -58,7 +58,7 @@ test('Writes.durable is the last index up to which the disk matches the current 
   );
 });
 
-/** Overwrites the last `back` entries, or appends; no two entries have the same data. */
+/** Removes the last `back` entries, then appends `count` new entries with unique data. */
 function append(
   log: Log,
   writes: Writes,
@@ -94,6 +94,6 @@ function check(log: Log, writes: Writes, model: Model, step: number): void {
   }
 }
 
-test('Writes.ioDone() refuses a ticket that was not issued', () => {
+test('Writes.ioDone() throws for a write that was never started', () => {
   assert.throws(() => new Writes(0).ioDone(1), /Write 1 completed, but/);
 });

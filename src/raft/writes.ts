@@ -6,16 +6,19 @@ import type { Log } from './log.ts';
 /**
  * Tracks which changes still have to be written and which are durable.
  *
- * Each write gets a ticket, a consecutive number, and writes become durable in ticket order. So
- * durability is a single comparison with the last completed ticket, even for an entry that was
- * overwritten during its write. etcd matches completions by (index, term) instead, which has the
- * ABA problem described in its log_unstable.go.
+ * Each write gets a sequence number, called its ticket, and writes become durable in ticket order.
+ * A change is therefore durable if its ticket is at most the last completed one. This also works
+ * for an entry that was replaced while it was being written. etcd identifies writes by (index,
+ * term) instead, which has the ABA problem described in its log_unstable.go.
  */
 export class Writes {
   #issued = 0;
   #done = 0;
   #durable: Index;
-  /** Last index of each write under way, oldest first; lowered by truncation. */
+  /**
+   * The unfinished writes, oldest first, each with the last log index that it makes durable. That
+   * index is lowered if the log is truncated before the write finishes.
+   */
   readonly #underWay: { readonly ticket: number; last: Index }[] = [];
   #hardStateTicket = 0;
   #hardStateChanged = false;
@@ -44,7 +47,7 @@ export class Writes {
     );
   }
 
-  /** The ticket of the next write, which will include any change made now. */
+  /** The ticket (sequence number) of the next write, which will include any change made now. */
   get pending(): number {
     return this.#issued + 1;
   }
@@ -64,7 +67,10 @@ export class Writes {
     return this.#installTicket > this.#done;
   }
 
-  /** Returns the ticket of the write that makes the current entry at `index` durable. */
+  /**
+   * Returns the ticket (sequence number) of the write that stores the entry now at `index`, or 0 if
+   * that entry is already durable.
+   */
   ticketOf(index: Index): number {
     if (index <= this.#durable) return 0;
     if (this.#entriesFrom !== null && index >= this.#entriesFrom) return this.pending;
@@ -121,7 +127,7 @@ export class Writes {
     return write;
   }
 
-  /** Records that all writes up to `ticket` are durable. */
+  /** Records that the write numbered `ticket` and all earlier writes are durable. */
   ioDone(ticket: number): void {
     assert(
       ticket <= this.#issued,

@@ -29,7 +29,7 @@ export function memberOf(id: NodeId, incarnation = '1'): ConfigMember {
   };
 }
 
-/** A configuration of these voters and learners. */
+/** Builds a configuration with the given voters and learners. */
 export function configOf(voters: readonly NodeId[], learners: readonly NodeId[] = []): Config {
   const members = [...voters, ...learners].map((id) => memberOf(id));
   return { ...EMPTY_CONFIG, voters, learners, members };
@@ -93,7 +93,7 @@ export class Cluster {
     return this.get(id).raft.status().role;
   }
 
-  /** The members that lead, newest term last. */
+  /** Returns the running members that consider themselves leader, in ascending order of term. */
   leaders(): Member[] {
     return [...this.members.values()]
       .filter((member) => member.running && member.raft.status().role === 'leader')
@@ -131,7 +131,7 @@ export class Cluster {
     return chosen;
   }
 
-  /** Finishes writes and delivers messages until nothing is left to do; time stands still. */
+  /** Completes writes and delivers messages until the cluster is idle, without advancing time. */
   stabilize(): void {
     for (let round = 0; round < 1000; round++) {
       for (const member of this.running()) {
@@ -144,14 +144,14 @@ export class Cluster {
     throw new Error('The cluster did not become idle');
   }
 
-  /** Ticks one member now. */
+  /** Runs the timers that are due on member `id`, without advancing time. */
   tick(id: NodeId): void {
     const member = this.get(id);
     member.raft.tick(this.now);
     member.drain();
   }
 
-  /** Advances the time to the next deadline of `id` and ticks only that member. */
+  /** Advances the time and ticks only member `id`, until a timeout changes its role or term. */
   timeout(id: NodeId): void {
     const member = this.get(id);
     const { role, term } = member.raft.status();
@@ -229,7 +229,7 @@ export class Cluster {
     this.#cut.clear();
   }
 
-  /** Crashes `id`. With `noticed`, the other members see its connections close. */
+  /** Crashes member `id`. If `noticed` is true, the others see its connections close. */
   crash(id: NodeId, noticed = false): void {
     this.get(id).crash();
     this.wire = this.wire.filter((message) => message.from !== id && message.to !== id);

@@ -37,8 +37,8 @@ export interface MemberPort {
 }
 
 /**
- * A Raft core with a minimal driver, a simulated disk and a state machine. Writes stay pending
- * until `finishWrites`; a crash loses the pending ones.
+ * A Raft core with a minimal driver, a simulated disk and a state machine. If `autoIo` is false,
+ * disk writes stay pending until `finishWrites` is called, and a crash loses them.
  */
 export class Member {
   readonly id: NodeId;
@@ -50,11 +50,11 @@ export class Member {
   machine: Entry[] = [];
   writes: Write[] = [];
   held: Deferred[] = [];
-  /** Writes finish as soon as they are asked for. */
+  /** Whether disk writes complete immediately. If false, they wait for `finishWrites`. */
   autoIo = true;
   running = true;
   wantedSnapshots: SnapshotRequest[] = [];
-  #lives = 0;
+  #starts = 0;
   #done = 0;
   /** A received snapshot. It replaces `machine` once its installation is durable. */
   #incoming: Entry[] = [];
@@ -67,7 +67,7 @@ export class Member {
     this.raft = this.#boot(now);
   }
 
-  /** Index of the last entry in the machine. */
+  /** Index of the last entry applied to the state machine. */
   get applied(): Index {
     return this.machine.length;
   }
@@ -126,11 +126,11 @@ export class Member {
   #boot(now: number): Raft {
     const { image } = this;
     this.#done = 0;
-    this.#lives++;
-    let seed = this.#lives;
+    this.#starts++;
+    let seed = this.#starts;
     for (const letter of this.id) seed = (seed * 31 + (letter.codePointAt(0) ?? 0)) | 0;
     const restored = { ...image, entries: [...image.entries], applied: this.applied };
-    return new Raft(this.options, restored, new Sfc32(seed, this.#lives), now);
+    return new Raft(this.options, restored, new Sfc32(seed, this.#starts), now);
   }
 
   #carry(effects: Effects): void {

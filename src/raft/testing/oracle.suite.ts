@@ -11,7 +11,10 @@ const INDEX_MAX = 1_000_000;
 /** Observes a group and throws if a Raft safety property (figure 3 of the paper) is violated. */
 export class Oracle {
   readonly #leaders = new Map<Term, NodeId>();
-  /** The data and preceding term of each (term, index). They must be equal in all logs. */
+  /**
+   * Every entry seen so far, keyed by term and index, with its data and the previous entry's term.
+   * Log Matching requires all nodes to agree on both.
+   */
   readonly #entries = new Map<number, { readonly data: Uint8Array; readonly before: Term }>();
   /** The entries applied on any member, by index. */
   readonly #applied: Entry[] = [];
@@ -46,7 +49,7 @@ export class Oracle {
     for (const { reason } of effects.protocolErrors) throw new Error(`Protocol error: ${reason}`);
   }
 
-  /** A read begins: it must see everything committed by now. */
+  /** Records the start of a read, whose result must include every entry committed so far. */
   onRead(context: number, asked: NodeId): void {
     this.#floors.set(context, { asked, index: this.#committed.index });
   }
@@ -66,13 +69,13 @@ export class Oracle {
     );
   }
 
-  /** Checks that the votes and entries that a message confirms are durable on the sender. */
+  /** Checks that a message grants a vote or acknowledges entries only after they are durable. */
   onSend(message: Message, sender: Member): void {
     const { hardState, mark, entries } = sender.image;
     const promises = ['vote', 'vote-reply', 'append-reply'].includes(message.kind);
     check(
       !promises || hardState.term >= message.term,
-      () => `${sender.id} sends a ${message.kind} of term ${message.term} before it is durable`,
+      () => `${sender.id} sends a ${message.kind} of term ${message.term} before storing that term`,
     );
     if (hardState.term !== message.term) return;
     switch (message.kind) {
@@ -105,7 +108,7 @@ export class Oracle {
     const before = this.#durable.get(member.id);
     const { term, vote } = member.image.hardState;
     if (before !== undefined) {
-      check(term >= before.term, () => `The term of ${member.id} went back`);
+      check(term >= before.term, () => `The term of ${member.id} decreased`);
       check(
         term > before.term || before.vote === null || before.vote === vote,
         () => `${member.id} voted for ${before.vote} and ${vote} in term ${term}`,
@@ -146,7 +149,8 @@ export class Oracle {
     check(other === member.id, () => `Election Safety: ${other}, ${member.id} lead term ${term}`);
     this.#leaders.set(term, member.id);
     this.counts.elections++;
-    // A leader may win an old term through delayed votes. It need not have later commits.
+    // Delayed votes can elect a leader for an outdated term. Such a leader is allowed to lack
+    // entries that were committed in later terms.
     const { index, term: committedTerm } = this.#committed;
     if (committedTerm > term) return;
     const held = member.raft.term(index);

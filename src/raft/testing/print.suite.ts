@@ -86,7 +86,7 @@ export function printConfig(config: Config): string {
   return parts.join(', ');
 }
 
-/** `term.index`, as in figure 7 of the paper. */
+/** Formats a log position as `term.index`. */
 export function printPosition({ index, term }: Position): string {
   return `${term}.${index}`;
 }

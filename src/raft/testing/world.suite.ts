@@ -11,16 +11,16 @@ import { Oracle } from './oracle.suite.ts';
 /** The cluster size, features and faults of a randomized run. */
 export interface Scenario {
   readonly voters: number;
-  /** Nodes outside the group at first. */
+  /** Number of extra nodes that start outside the group and may be added later. */
   readonly spares: number;
-  /** Connection events are not reported, and messages can arrive after a reconnect. */
+  /** If true, nodes are not told about connections, and old messages can arrive after a restart. */
   readonly raw: boolean;
   /** Disks may lose durable entries. The loss is detected at restart. */
   readonly lossy: boolean;
   readonly leases: boolean;
 }
 
-/** Actions of a run, with how often each is chosen. */
+/** The actions that a randomized run chooses from, with their relative frequencies. */
 const ACTIONS: readonly (readonly [action: keyof World, weight: number])[] = [
   ['deliver', 500],
   ['pass', 120],
@@ -46,7 +46,7 @@ const ELECTION_TIMEOUT_MS = 40;
 const HEARTBEAT_MS = 8;
 const WIRE_MAX = 60;
 
-/** A group driven by seeded random actions. The oracle checks every step. */
+/** A Raft group driven by seeded random actions, with safety checks after every step. */
 export class World {
   readonly members: Member[] = [];
   readonly oracle: Oracle = new Oracle();
@@ -64,7 +64,7 @@ export class World {
     this.#scenario = scenario;
     const total = scenario.voters + scenario.spares;
     const ids = Array.from({ length: total }, (_, at) => `n${at + 1}`);
-    const founders = configOf(ids.slice(0, scenario.voters));
+    const initialConfig = configOf(ids.slice(0, scenario.voters));
     const port = {
       send: (message: Message) => this.#send(message),
       onEffects: (member: Member, effects: Effects) => this.oracle.onEffects(member, effects),
@@ -81,14 +81,14 @@ export class World {
         windowMessages: 1 + this.#below(3),
         leases: scenario.leases,
       };
-      const image = at < scenario.voters ? emptyImage(founders) : emptyImage();
+      const image = at < scenario.voters ? emptyImage(initialConfig) : emptyImage();
       const member = new Member(options, image, port, this.#now);
       member.autoIo = false;
       this.members.push(member);
     }
   }
 
-  /** One random action. */
+  /** Performs one randomly chosen action. */
   act(): void {
     let chosen = this.#below(TOTAL);
     for (const [action, weight] of ACTIONS) {
@@ -211,7 +211,7 @@ export class World {
   change(): void {
     const leader = this.#leader();
     if (leader === undefined) return;
-    const steps = Array.from({ length: 1 + this.#below(3) }, () => this.#wish(leader));
+    const steps = Array.from({ length: 1 + this.#below(3) }, () => this.#randomStep(leader));
     leader.raft.changeConfig({ steps });
     if (this.#below(2) === 0) leader.drain();
   }
@@ -239,7 +239,7 @@ export class World {
     sender.drain();
   }
 
-  /** A connection breaks and comes back. */
+  /** Closes and reopens the connection between two random nodes, dropping messages in flight. */
   disconnect(): void {
     if (this.#scenario.raw) return;
     const [left, right] = [this.#someone(), this.#someone()];
@@ -284,7 +284,7 @@ export class World {
     );
   }
 
-  #wish(leader: Member): ConfigStep {
+  #randomStep(leader: Member): ConfigStep {
     const { config } = leader.raft;
     const { id } = this.#someone();
     const kinds = ['remove', 'demote', 'promote', 'promote', 'promote', 'promote'] as const;

@@ -1,6 +1,9 @@
 import type { Command } from '../script.suite.ts';
 
-/** `io-done n1 [count]`: completes the oldest writes of n1 and prints the released messages. */
+/**
+ * `io-done n1 [count]`: completes n1's oldest pending disk writes (by default all), and prints the
+ * messages that were waiting for them.
+ */
 export const ioDone: Command = (cluster, words) => {
   const member = cluster.get(words.word(0));
   const before = cluster.wire.length;

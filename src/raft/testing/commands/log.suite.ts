@@ -1,6 +1,6 @@
 import type { Command } from '../script.suite.ts';
 
-/** `log [n1 …]`: the terms of a log, as in figure 7 of the paper. */
+/** `log [n1 …]`: prints the term of every entry in each node's log. */
 export const log: Command = (cluster, words) => {
   const ids = words.plain.length > 0 ? words.plain : [...cluster.members.keys()];
   return ids.map((id) => {

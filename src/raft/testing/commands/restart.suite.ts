@@ -1,8 +1,9 @@
 import type { Command } from '../script.suite.ts';
 
 /**
- * `restart n1 [lose=2] [forget=2] [unnoticed]`: restarts a node. `lose` drops its last entries and
- * reports the loss; `forget` drops them silently. With `unnoticed`, peers miss the restart.
+ * `restart n1 [lose=2] [forget=2] [unnoticed]`: restarts a node. `lose=2` deletes its last two
+ * entries, and the node detects the loss. `forget=2` deletes them without the node knowing. With
+ * `unnoticed`, the other nodes are not told about the restart.
  */
 export const restart: Command = (cluster, words) => {
   const member = cluster.get(words.word(0));

@@ -1,6 +1,9 @@
 import type { Command } from '../script.suite.ts';
 
-/** `stabilize [quiet]`: delivers and writes until nothing is left; time stands still. */
+/**
+ * `stabilize [quiet]`: completes writes and delivers messages until the cluster is idle, without
+ * advancing time. `quiet` suppresses the output.
+ */
 export const stabilize: Command = (cluster, words) => {
   cluster.stabilize();
   if (words.plain[0] === 'quiet') cluster.trace = [];
