@@ -342,3 +342,32 @@ for (const isBusy of [false, true]) {
     assert.deepEqual([outcomes, machine.counts], [['refused ended'], {}]);
   });
 }
+
+test('a long command that changes nothing does not succeed on a leader that is cut off', () => {
+  const { group, leader } = led();
+  group.loses = ({ from, to }) => from === 'a' || to === 'a';
+  const long = leader.propose(leader.machine.countSlowly());
+  group.clock.settle();
+  leader.machine.finishLong({ transaction: 'none' });
+  group.clock.advance(100);
+  assert.deepEqual(long, []);
+  group.heal();
+  group.until(() => long.length > 0);
+  assert.deepEqual(long, ['applied all']);
+});
+
+test('a command that continues after its COMMIT is not reported as rolled back', () => {
+  const { group, leader } = led();
+  const { machine } = leader;
+  const transaction: Transaction = { state: 'none' };
+  leader.proposeIn(transaction, []);
+  group.clock.settle();
+  machine.finishLong();
+  group.clock.settle();
+  const outcomes = leader.proposeIn(transaction, ['x']);
+  machine.finishLong({ result: null });
+  group.clock.advance(100);
+  group.replace('a');
+  group.heal();
+  assert.deepEqual([outcomes, machine.counts], [['unknown'], { x: 1 }]);
+});

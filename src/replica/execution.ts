@@ -41,6 +41,8 @@ export class Execution {
   /** The long command, which runs on a worker thread, or null if there is none. */
   #long: Pending | null = null;
   #longSince = 0;
+  /** The last log index at the time when the latest batch of commands started to execute. */
+  #lastBeforeBatch = 0;
   /** The open transaction that is waiting for its client's next command, if any. */
   #open: Transaction | null = null;
   /** The worker thread's output, kept until all its entries are in the log. */
@@ -176,6 +178,7 @@ export class Execution {
     let now = this.#clock.now();
     const until = now + TURN_MS;
     const executed: Executed[] = [];
+    this.#lastBeforeBatch = this.#core.last;
     let at = 0;
     while (at < pending.length && this.#long === null) {
       const command = pending[at++];
@@ -216,9 +219,9 @@ export class Execution {
   }
 
   /**
-   * Whether this node is the head of a chain but holds no lease. Another node may then have become
-   * the head without this node knowing. A long command must commit an entry in that case, even an
-   * empty one, to prove that it did not read stale data.
+   * Whether this node is the head of a chain but holds no lease. Another node may have replaced it
+   * long ago without this node knowing. A transaction must then commit an empty entry before it
+   * reads, so that it does not see stale data.
    */
   #mayBeReplaced(now: number): boolean {
     return this.#core.protocol === 'chain' && !this.#core.isReadable(now);
@@ -229,7 +232,11 @@ export class Execution {
     this.#machine.finish((outcome) => {
       if (outcome.result !== null) this.#writes.observe(this.#clock.now() - this.#longSince);
       const entries = outcome.entries[Symbol.iterator]();
-      const next = nextOf(entries);
+      // A command that changed nothing must still commit an entry. Otherwise a leader that has been
+      // replaced without knowing it could report success based on stale data.
+      const isComplete = outcome.result !== null && outcome.transaction === 'none';
+      const needsEntry = isComplete && this.#core.last === this.#lastBeforeBatch;
+      const next = nextOf(entries) ?? (needsEntry ? this.#machine.seal() : null);
       this.#finished = { entries, next, outcome };
       if (next === null) this.#append(this.#finished);
       this.#schedule();
@@ -269,13 +276,13 @@ export class Execution {
   #end({ result, transaction: state }: Finished): void {
     const long = this.#long;
     assert(long !== null, () => 'A worker thread finished, but no long command is pending');
+    const { transaction, done } = long;
+    if (transaction !== undefined) transaction.state = state;
     if (result === null) {
       this.#finish();
       return;
     }
     this.#long = null;
-    const { transaction, done } = long;
-    if (transaction !== undefined) transaction.state = state;
     if (state === 'open') this.#open = transaction ?? null;
     // The command may have read uncommitted changes, so hold its result back until every entry now
     // in the log is committed.

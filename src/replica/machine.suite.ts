@@ -110,8 +110,8 @@ export class CountingMachine implements Machine {
     return this.#finish !== null;
   }
 
-  /** Completes the running long command. */
-  finishLong(): void {
+  /** Completes the running long command. `outcome` overrides fields of its normal outcome. */
+  finishLong(outcome: Partial<Finished> = {}): void {
     const done = this.#finish;
     assert(done !== null, 'no long command is running');
     this.#finish = null;
@@ -120,6 +120,7 @@ export class CountingMachine implements Machine {
       entries,
       result: encodeText('all'),
       transaction: this.#slow.length > 0 ? 'none' : 'open',
+      ...outcome,
     });
   }
 
