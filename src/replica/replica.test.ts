@@ -262,3 +262,14 @@ test('all commands of a batch get their results even if the first callback calls
   group.clock.advance(100);
   assert.deepEqual(outcomes.flat(), ['applied 2', 'applied 3']);
 });
+
+test('a single node stops if damage prevents it from applying its log', () => {
+  const group = new TestGroup(['a']);
+  const node = group.lead('a');
+  node.machine.isDamaged = true;
+  node.count('x');
+  group.clock.settle();
+  const next = node.count('x');
+  group.clock.settle();
+  assert.deepEqual(next, ['refused stopping']);
+});

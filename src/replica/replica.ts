@@ -70,7 +70,8 @@ export class Replica {
         entries: (after, through) => core.entries(after, through),
         last: () => core.last,
         onApplied: (entries, through) => this.#onApplied(entries, through),
-        onDamaged: () => this.#onDamaged(),
+        onDamaged: () =>
+          core.config.members.length === 1 ? this.#failOnDamage() : this.#onDamaged(),
       },
     });
     const { currentTerm: term, role, leader } = core;
@@ -227,9 +228,7 @@ export class Replica {
     const waiter = {
       result: NO_BYTES,
       deadline,
-      done: (outcome: ProposalOutcome): void => {
-        done(outcome, '');
-      },
+      done: (outcome: ProposalOutcome): void => done(outcome, ''),
     };
     this.#proposals.accepted([waiter], result.first, result.term);
     this.#wake();
@@ -344,13 +343,14 @@ export class Replica {
   release(): void {
     if (this.#damaged) return;
     const { applied } = this.#options.machine;
-    if (applied < this.core.first - 1) {
-      const text = 'its database is damaged, and no other node has a copy. Load a backup';
-      this.#port.fatal(new QuorliteError('corrupt', `Cannot open group ${this.group}: ${text}`));
-      return;
-    }
-    this.#applier.resume(applied);
+    if (applied < this.core.first - 1) this.#failOnDamage();
+    else this.#applier.resume(applied);
     this.#port.schedule();
+  }
+
+  #failOnDamage(): void {
+    const text = 'its database is damaged, and no other node has a copy. Load a backup';
+    this.#port.fatal(new QuorliteError('corrupt', `Cannot open group ${this.group}: ${text}`));
   }
 
   /**
@@ -393,9 +393,7 @@ export class Replica {
   /** Schedules the queued requests, or fails them if the replica is closed. */
   #wake(): void {
     if (!this.#closed) this.#port.schedule();
-    else {
-      this.#options.clock.defer(() => this.#endWaits());
-    }
+    else this.#options.clock.defer(() => this.#endWaits());
   }
 
   #endWaits(): void {
