@@ -2,8 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { NO_BYTES } from '../base/bytes.ts';
+import { QuorliteError } from '../base/errors.ts';
 import type { RequestKey } from '../command/request-key.ts';
 import { ManualClock } from '../replica/clock.suite.ts';
+import type { ProposalOutcome } from '../replica/outcome.ts';
+import type { Pending } from '../replica/proposals.ts';
 import type { Replica } from '../replica/replica.ts';
 import { NODE } from './parts.suite.ts';
 import type { Answer } from './questions.ts';
@@ -16,6 +19,12 @@ const NOT_LEADER: Answer = { kind: 'answered', error: 'not-leader: no', body: NO
 
 const FULL: Answer = { kind: 'answered', error: 'disk-full: no', body: NO_BYTES };
 const KEY = { client: 'c', number: 1, received: 0, since: 0, digest: '' };
+const WRITE = {
+  work: { statements: [], transaction: false, rows: false, format: 1 },
+  deadline: 5000,
+  leaderDeadline: 1000,
+  mayStayOpen: false,
+} as const;
 
 /** Forwards a write from a follower to n1. Returns the outcome and the number of attempts. */
 function forward(
@@ -54,15 +63,7 @@ function forward(
     execute: () => assert.fail('a follower must not execute the write'),
   });
   writes.write(
-    {
-      work: { statements: [], transaction: false, rows: false, format: 1 },
-      deadline: 5000,
-      leaderDeadline: 1000,
-      forward: mayForward,
-      transaction,
-      mayStayOpen: false,
-      key,
-    },
+    { ...WRITE, forward: mayForward, transaction, key },
     {
       resolve: () => {
         ended.push('done');
@@ -118,4 +119,30 @@ test('write() rejects a write that would wait when too many requests are waiting
 test('write() names the leader in its error when forwarding is off', () => {
   const ended = ['Cannot write here: this node is not the leader, n1 is'];
   assert.deepEqual(forward([], { mayForward: false }), { ended, sent: 0 });
+});
+
+test('write() reports that a request was executed before only if that execution commits', () => {
+  const ended: string[] = [];
+  const outcomes: readonly ProposalOutcome[] = [
+    { kind: 'applied', index: 1, result: NO_BYTES },
+    { kind: 'superseded' },
+    { kind: 'unknown', reason: '' },
+  ];
+  for (const outcome of outcomes) {
+    const propose = ({ run, done }: Pending): void => {
+      run?.();
+      done(outcome);
+    };
+    new Writes({
+      ...NODE,
+      replica: { isLeader: true, propose } as unknown as Replica,
+      questions: { ask: () => assert.fail('the leader must not forward'), handle: () => {} },
+      clock: new ManualClock(),
+      execute: () => new QuorliteError('already-done', ''),
+    }).write(
+      { ...WRITE, forward: false, transaction: null, key: KEY },
+      { resolve: () => assert.fail(), reject: ({ code }) => void ended.push(code) },
+    );
+  }
+  assert.deepEqual(ended, ['already-done', 'unknown-outcome', 'unknown-outcome']);
 });

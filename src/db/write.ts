@@ -141,7 +141,10 @@ export class Writes {
       deadline,
       ...(transaction === null ? {} : { transaction }),
       done: (outcome) => {
-        if (command.refusal !== null) settle.reject(command.refusal);
+        if (command.refusal?.code === 'already-done' && outcome.kind !== 'applied') {
+          const reason = 'an earlier attempt was executed, but may not have been committed';
+          this.#fail(write, unknownOutcome(reason), settle);
+        } else if (command.refusal !== null) settle.reject(command.refusal);
         else if (outcome.kind === 'applied') {
           const isOver = transaction === null || transaction.state === 'none';
           const token = isOver ? null : this.#keep(this.#open.begin(transaction));
