@@ -5,6 +5,7 @@ import { encodeText, NO_BYTES } from '../base/bytes.ts';
 import type { ReadLevel } from '../base/read-level.ts';
 import { AppliedWaits } from '../replica/applied-waits.ts';
 import { ManualClock } from '../replica/clock.suite.ts';
+import type { ReadOutcome } from '../replica/outcome.ts';
 import type { Pending } from '../replica/proposals.ts';
 import type { Replica } from '../replica/replica.ts';
 import { NODE } from './parts.suite.ts';
@@ -24,11 +25,12 @@ interface NodeState {
 function read(
   level: ReadLevel,
   state: NodeState,
-  minIndex = 0,
+  bounds: Partial<typeof NO_BOUNDS> = {},
 ): {
   readonly clock: ManualClock;
   readonly ended: string[];
   readonly apply: () => void;
+  readonly waits: AppliedWaits;
   /** Simulates a client disconnect. */
   readonly leave: () => void;
 } {
@@ -42,6 +44,11 @@ function read(
     waiting: state.waiting ?? 0,
     whenLedAnew: () => () => {},
     applied: 7,
+    // A majority never confirms the leader's commit index.
+    read: (_deadline: number, done: (outcome: ReadOutcome) => void) => {
+      done({ kind: 'timeout' });
+      return () => {};
+    },
     whenApplied: waits.add.bind(waits),
     propose: ({ done }: Pending) => {
       done(
@@ -73,7 +80,7 @@ function read(
       level,
       timeoutMs: 5000,
       ...NO_BOUNDS,
-      minIndex,
+      ...bounds,
       forward: true,
       reader: { whenLeft: (left) => (leave = left) },
     },
@@ -90,14 +97,7 @@ function read(
     replica.applied++;
     waits.reached(replica.applied);
   };
-  return {
-    clock,
-    ended,
-    apply,
-    leave: () => {
-      leave();
-    },
-  };
+  return { clock, ended, apply, waits, leave: () => leave() };
 }
 
 const WAITS = {
@@ -129,8 +129,8 @@ test('read() fails if the local database is damaged', () => {
 
 test('read() waits until minIndex is applied', () => {
   const state = { isReady: true, damaged: false };
-  assert.deepEqual(read('none', state, 7).ended, ['rows']);
-  const { ended, apply } = read('none', state, 9);
+  assert.deepEqual(read('none', state, { minIndex: 7 }).ended, ['rows']);
+  const { ended, apply } = read('none', state, { minIndex: 9 });
   apply();
   assert.deepEqual(ended, []);
   apply();
@@ -138,7 +138,7 @@ test('read() waits until minIndex is applied', () => {
 });
 
 test('read() fails if minIndex is not reached in time', () => {
-  const { clock, ended, apply } = read('weak', { isReady: true, damaged: false }, 8);
+  const { clock, ended, apply } = read('weak', { isReady: true, damaged: false }, { minIndex: 8 });
   clock.advance(5000);
   apply();
   assert.deepEqual(ended, ['stale-read']);
@@ -146,7 +146,7 @@ test('read() fails if minIndex is not reached in time', () => {
 
 test('read() stops waiting when the client disconnects', () => {
   const state = { isReady: true, damaged: false };
-  const { clock, ended, apply, leave } = read('none', state, 8);
+  const { clock, ended, apply, leave } = read('none', state, { minIndex: 8 });
   leave();
   assert.deepEqual(ended, ['invalid-request']);
   apply();
@@ -156,10 +156,10 @@ test('read() stops waiting when the client disconnects', () => {
 
 test('at the limit of waiting requests, read() rejects only reads that would wait', () => {
   const state = { isReady: true, damaged: false, waiting: WAITING_MAX };
-  assert.deepEqual(read('none', state, 8).ended, ['overloaded']);
+  assert.deepEqual(read('none', state, { minIndex: 8 }).ended, ['overloaded']);
   assert.deepEqual(read('linearizable', state).ended, ['overloaded']);
   assert.deepEqual(read('weak', { ...state, isReady: false }).ended, ['overloaded']);
-  assert.deepEqual(read('weak', state, 7).ended, ['rows']);
+  assert.deepEqual(read('weak', state, { minIndex: 7 }).ended, ['rows']);
   assert.deepEqual(read('none', state).ended, ['rows']);
 });
 
@@ -172,4 +172,15 @@ test('read() on a witness waits for another node to become leader, at every read
     clock.advance(600);
     assert.deepEqual(ended, ['no-leader']);
   }
+});
+
+test('read() fails if the replica closes before minIndex is applied', () => {
+  const { ended, waits } = read('none', { isReady: true, damaged: false }, { minIndex: 8 });
+  waits.close();
+  assert.deepEqual(ended, ['stopping']);
+});
+
+test('read() checks strict freshness on the leader too', () => {
+  const bounds = { freshnessMs: 100, isFreshnessStrict: true };
+  assert.deepEqual(read('none', { isReady: true, damaged: false }, bounds).ended, ['stale-read']);
 });

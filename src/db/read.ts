@@ -199,7 +199,8 @@ export class Reading {
     const endWait = replica.whenApplied(minIndex, () => {
       timer.cancel();
       const leftMs = Math.max(1, deadline - clock.now());
-      this.#begin({ ...request, minIndex: 0, timeoutMs: leftMs }, open);
+      if (replica.applied < minIndex) open.reject(stopping());
+      else this.#begin({ ...request, timeoutMs: leftMs }, open);
     });
     open.endWait = () => {
       endWait();
@@ -235,7 +236,7 @@ export class Reading {
   #fresh(request: ReadRequest, deadline: number, open: OpenRead): void {
     const { clock, replica, leaderPatienceMs } = this.#options;
     const now = clock.now();
-    if ((replica.isLeader && !replica.isChain) || now - this.#completeMs <= request.freshnessMs) {
+    if (now - this.#completeMs <= request.freshnessMs) {
       this.#local(request, deadline, 0, open);
       return;
     }
@@ -262,7 +263,7 @@ export class Reading {
           if (!open.isOver) this.#onLeader(request, deadline, deadline, open);
           return;
         case 'stopping':
-          open.reject(new QuorliteError('stopping', 'Cannot read: the node is stopping'));
+          open.reject(stopping());
       }
     });
   }
@@ -311,7 +312,8 @@ export class Reading {
         if (outcome.kind === 'applied') this.#local(request, deadline, outcome.index, open);
         else if (isLeaderChanging(outcome) && request.forward)
           this.#wait(request, deadline, leaderDeadline, open);
-        else open.reject(errorOf(outcome));
+        else if (outcome.kind === 'refused') open.reject(errorOf(outcome));
+        else open.reject(unconfirmed(this.#options.replica));
       },
     });
   }
@@ -464,4 +466,8 @@ function damagedHere(): QuorliteError {
     'Cannot read here: the local database file is damaged. This node is waiting for a copy ' +
       'from a peer. Ask another node',
   );
+}
+
+function stopping(): QuorliteError {
+  return new QuorliteError('stopping', 'Cannot read: the node is stopping');
 }
