@@ -28,3 +28,7 @@ test('replicatedPart() counts a witness only if no data node is still catching u
   assert.equal(fractionOf('abw', 'aw', 'w'), 2 / 3);
   assert.equal(fractionOf('abw', 'abw', 'bw'), 1);
 });
+
+test('replicatedPart() does not count a witness that lacks the log', () => {
+  assert.equal(fractionOf('abw', 'a', 'w'), 1 / 3);
+});

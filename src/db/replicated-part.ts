@@ -17,6 +17,6 @@ export function replicatedPart({ members, voters }: Config, view: ReplicationVie
   const isWaitedFor = (id: NodeId): boolean => view.isConnected(id) && !view.has(id);
   const voting = members.filter(({ id }) => voters.includes(id));
   const isMissing = voting.some(({ id, role }) => role !== 'witness' && isWaitedFor(id));
-  const have = voting.filter(({ id, role }) => (role === 'witness' ? !isMissing : view.has(id)));
+  const have = voting.filter(({ id, role }) => view.has(id) && (role !== 'witness' || !isMissing));
   return have.length / voters.length;
 }

@@ -222,12 +222,13 @@ export class Verification {
     let open = true;
     const timer = clock.after(deadline - clock.now(), () => {
       open = false;
+      endWait();
       const reason = replica.damaged ? 'the database is damaged' : 'the node did not catch up';
       settle.reject(
         new QuorliteError('timeout', `Cannot verify the state at log index ${index}: ${reason}`),
       );
     });
-    replica.whenApplied(index, () => {
+    const endWait = replica.whenApplied(index, () => {
       if (!open) return;
       timer.cancel();
       if (replica.damaged) {
