@@ -43,13 +43,17 @@ test('find() distinguishes an evicted client from a new one', () => {
   const kept = new KeptReplies();
   const reply = new Uint8Array(16_000);
   // 600 clients with one large reply each exceed the size limit.
-  for (let at = 1; at <= 600; at++) kept.add(at, [keep(keyOf(1, { client: `c${at}` }), reply)]);
+  for (let at = 1; at <= 600; at++)
+    kept.add(at, [keep(keyOf(1, { client: `c${at}`, since: at }), reply)]);
   assert.equal(found(kept, keyOf(1, { client: 'c1' })), 'forgotten');
   assert.equal(found(kept, keyOf(1, { client: 'new', since: 600 })), null);
   assert.equal(found(kept, keyOf(1, { client: 'c600' }))?.length, 16_000);
-  const long = keep(keyOf(1, { client: 'long' }), new Uint8Array(20_000));
+  const long = keep(keyOf(1, { client: 'long', since: 600 }), new Uint8Array(20_000));
   kept.add(601, [long]);
   assert.equal(found(kept, long.key), 'already-done');
+  // This request was executed before its client was evicted, but commits afterwards.
+  kept.add(602, [keep(keyOf(2, { client: 'c1' }), reply)]);
+  assert.equal(found(kept, keyOf(1, { client: 'c1' })), 'forgotten');
 });
 
 test('decode() reverses encode()', () => {

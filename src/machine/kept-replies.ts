@@ -71,7 +71,12 @@ export class KeptReplies {
 
   /** Adds the replies of a committed entry, and evicts the oldest clients if over a limit. */
   add(index: Index, replies: readonly KeptReply[]): void {
-    for (const reply of replies) this.#add(index, reply);
+    for (const reply of replies) {
+      // A client can be evicted between the execution and the commit of its request. Do not add it
+      // again, or retries of its other requests would look new and be executed twice.
+      const { client, since } = reply.key;
+      if (this.#clients.has(client) || since >= this.#forgotten) this.#add(index, reply);
+    }
     for (const [name, client] of this.#clients) {
       if (this.#clients.size <= CLIENTS_MAX && this.#bytes <= BYTES_MAX) return;
       this.#clients.delete(name);

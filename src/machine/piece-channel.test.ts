@@ -50,3 +50,16 @@ test('receivePieces() reports a failure only when the next piece is requested', 
   await new Promise(setImmediate);
   await assert.rejects(pieces.next(), /the node has stopped/);
 });
+
+test('sendPiece() waits again if it is woken while the buffer is still full', (t) => {
+  const channel = makeChannel();
+  sendPiece(channel, Uint8Array.of(1));
+  let wakeups = 0;
+  t.mock.method(Atomics, 'wait', (header: Int32Array, field: number) => {
+    // The receiver empties the buffer only before the second wakeup.
+    if (++wakeups === 2) header[field] = 0;
+    return 'ok';
+  });
+  sendPiece(channel, Uint8Array.of(2));
+  assert.equal(wakeups, 2);
+});

@@ -30,7 +30,8 @@ export function sendPiece(channel: SharedArrayBuffer, piece: Uint8Array): void {
   const part = new Uint8Array(channel, HEAD_BYTES);
   for (let at = 0; at < piece.length; at += PART_BYTES_MAX) {
     const bytes = piece.subarray(at, at + PART_BYTES_MAX);
-    Atomics.wait(head, STATE, FULL);
+    // A late notification for the previous part can end the wait while the buffer is still full.
+    while (Atomics.load(head, STATE) === FULL) Atomics.wait(head, STATE, FULL);
     part.set(bytes);
     head[LENGTH] = bytes.length;
     head[REST] = piece.length - at - bytes.length;

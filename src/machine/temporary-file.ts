@@ -1,3 +1,5 @@
+import { threadId } from 'node:worker_threads';
+
 import type { Heap, VirtualFile } from '../engine/files.ts';
 import { SpillFile } from '../pages/spill-file.ts';
 
@@ -20,7 +22,7 @@ export class TemporaryFile implements VirtualFile {
   /** The file is created in `directory` by the first write beyond `MEMORY_BYTES`. */
   constructor(heap: Heap, directory: string) {
     this.#heap = heap;
-    this.#file = new SpillFile(`${directory}/temporary-${process.pid}-${count++}`);
+    this.#file = new SpillFile(`${directory}/temporary-${process.pid}-${threadId}-${count++}`);
     this.#file.isPrivate = true;
   }
 

@@ -47,7 +47,8 @@ export class ThreadSlots {
 
   /** Marks `thread` as idle. `end` is called to stop it if its slot is needed. */
   markIdle(thread: object, end: () => void): void {
-    this.#idle.set(thread, end);
+    if (this.#waiting.size > 0) end();
+    else this.#idle.set(thread, end);
   }
 
   /** Marks `thread` as no longer idle: it has a job, or has stopped. */

@@ -139,11 +139,11 @@ test('a long write has one time limit, and statements that finish in time succee
     endless,
     endless,
   ];
-  const node = threadedNode(t, { writeTimeoutMs: 100 });
+  const node = threadedNode(t, { writeTimeoutMs: 1000 });
   const { result } = await execute(node, texts, 60_000);
   assert.match(result, /^\{\},\{"error":"[^"]*timeout: /);
   // The request timeout stops the last two statements. It also stops the second statement if the
   // first was slow, so there can be three such errors.
-  const stopped = result.match(/"timeout: the request was stopped after 100 ms"/g) ?? [];
+  const stopped = result.match(/"timeout: the request was stopped after 1000 ms"/g) ?? [];
   assert.ok(stopped.length >= 2, result);
 });

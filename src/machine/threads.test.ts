@@ -239,3 +239,12 @@ test('thread startup does not count toward the time limit of the first job', asy
   clock.advance(1000);
   assert.equal(await settle.promise, 'short 1 50');
 });
+
+test('a thread that becomes idle gives its slot to a pool that is already waiting', async (t) => {
+  const slots = new ThreadSlots(1);
+  const [first, second] = [new Fixture(t, { slots }), new Fixture(t, { slots })];
+  const [running, waiting] = [first.run('a'), second.run('b')];
+  await running;
+  assert.equal(first.threads.count, 0);
+  assert.equal(await waiting, 'b 1 50');
+});

@@ -311,8 +311,9 @@ export class Threads<Message, Result, WorkerData> {
     const end = (): void => void this.#end(thread, stopping());
     thread.timer = clock.after(IDLE_MS, end);
     const { slots, keeps } = this.#options;
-    if (!('result' in answered && keeps(answered.result))) slots.markIdle(thread, end);
     this.#next();
+    if (thread.job === null && !('result' in answered && keeps(answered.result)))
+      slots.markIdle(thread, end);
     if ('result' in answered) job.settle.resolve(answered.result);
     else job.settle.reject(new QuorliteError(answered.code, answered.error));
   }
