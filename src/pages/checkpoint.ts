@@ -112,6 +112,8 @@ export function* moveLog(log: DiskFile, next: PageSums, live: LiveFile, clock: C
     }
     yield ++turns % TURNS_PER_SYNC === 0 ? synced(live.main) : pause(clock);
   }
+  if (wal.pageCount !== next.pageCount)
+    throw new QuorliteError('corrupt', 'Cannot finish the checkpoint: main.db-wal is incomplete');
   yield synced(live.main);
 }
 

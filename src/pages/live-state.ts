@@ -76,10 +76,20 @@ export class LiveState implements BaseFile {
     try {
       const state = { mark: change.mark, sums: yield* this.#writePages(file, change, kind) };
       yield* this.#writeState(state);
-      if (target !== null) directory.rename(`${target}.tmp`, target);
-      isCommitted = true;
-      this.#unfinished = { ...state, log: kind === 'log' ? file : null };
-      if (kind === 'whole' && file !== null) this.#use(file, state, onReplaced);
+      const rename = (): void => {
+        if (target !== null) directory.rename(`${target}.tmp`, target);
+        isCommitted = true;
+        this.#unfinished = { ...state, log: kind === 'log' ? file : null };
+      };
+      if (kind === 'whole' && file !== null) {
+        const old = this.#main;
+        this.sums.replaceFile(() => {
+          rename();
+          this.#use(file, state);
+          onReplaced();
+        });
+        old?.close();
+      } else rename();
     } finally {
       if (!isCommitted) {
         file?.close();
@@ -130,13 +140,13 @@ export class LiveState implements BaseFile {
     this.#unfinished?.log?.close();
   }
 
-  #use(main: DiskFile, { mark, sums }: StoredState, then = (): void => {}): void {
-    this.#main?.close();
+  /** Switches to a new `main.db`. The caller must close the old file. */
+  #use(main: DiskFile, { mark, sums }: StoredState): void {
     this.#main = main;
     this.#pages = new StoredPages(main, this.sums);
     this.mark = mark;
     this.problem = null;
-    this.sums.replace(sums, then);
+    this.sums.adopt(sums, 0);
   }
 
   /** Chooses the kind of checkpoint that writes the fewest bytes. */

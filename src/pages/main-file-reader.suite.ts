@@ -15,7 +15,10 @@ export interface ReaderTask {
   readonly pages: SharedPages;
   readonly number: number;
   readonly main: SharedMainFile;
-  /** The test sets the first 32-bit word to 1 to stop the thread. */
+  /**
+   * Two 32-bit integers. The test sets the first to 1 to stop the threads. Each thread increments
+   * the second once, when it has read enough pages or has found a problem.
+   */
   readonly stop: SharedArrayBuffer;
 }
 
@@ -59,6 +62,7 @@ function read({ module, pages, number, main, stop }: ReaderTask): ReaderReport {
     AND (SELECT count(*) FROM account INDEXED BY pads WHERE pad >= '') = 1000
     THEN 0 ELSE abs(-9223372036854775808) END`;
   let transactions = 0;
+  let hasReported = false;
   let problem: string | null = null;
   while (problem === null && Atomics.load(new Int32Array(stop), 0) === 0) {
     try {
@@ -70,6 +74,10 @@ function read({ module, pages, number, main, stop }: ReaderTask): ReaderReport {
       if (!/took too long/.test(String(failure))) problem = `${String(error)}, ${String(failure)}`;
       sqlite.forgetFailure();
       if (connection.inTransaction) connection.exec('ROLLBACK');
+    }
+    if (!hasReported && (problem !== null || (transactions > 0 && fileReads > 1000))) {
+      hasReported = true;
+      Atomics.add(new Int32Array(stop), 1, 1);
     }
   }
   connection.close();

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import fs from 'node:fs';
 import { test } from 'node:test';
 import { Worker } from 'node:worker_threads';
 
@@ -11,6 +12,7 @@ import { Sqlite } from '../engine/sqlite.ts';
 import { NodeDisk } from '../storage/node-disk.ts';
 import type { Done } from '../storage/task.ts';
 import type { ReaderReport, ReaderTask } from './main-file-reader.suite.ts';
+import { MainFileReader } from './main-file-reader.ts';
 import { MainFile } from './main-file.ts';
 import { WRITER_SETTINGS } from './settings.ts';
 import { factsOf, temporaryDirectory } from './state.suite.ts';
@@ -114,7 +116,7 @@ test('MainFileReader shows threads a consistent state during checkpoints', async
 
   // After reopening, unchanged pages exist only in main.db.
   const leader = await Leader.open(path);
-  const stop = new SharedArrayBuffer(4);
+  const stop = new SharedArrayBuffer(8);
   const reports = [leader.read(stop), leader.read(stop)];
   let isOver = false;
   const writing = (async () => {
@@ -126,9 +128,11 @@ test('MainFileReader shows threads a consistent state during checkpoints', async
     }
   })();
   try {
-    for (let count = 1; count <= CHECKPOINTS; count++) {
+    const isEnough = (): boolean => Atomics.load(new Int32Array(stop), 1) === reports.length;
+    for (let count = 1; count <= CHECKPOINTS || !isEnough(); count++) {
       // Change enough pages that the checkpoint rewrites all of main.db.
-      if (count % 5 === 0) leader.write(`UPDATE account SET pad = ${count} || pad WHERE id <= 600`);
+      if (count % 5 === 0)
+        leader.write(`UPDATE account SET pad = ${count % 7} || substr(pad, 2) WHERE id <= 600`);
       await leader.save();
     }
   } finally {
@@ -141,4 +145,16 @@ test('MainFileReader shows threads a consistent state during checkpoints', async
     }
     leader.close();
   }
+});
+
+test('MainFileReader does not report damage if the process has too many open files', async (t) => {
+  const leader = await Leader.open(temporaryDirectory());
+  t.after(() => leader.close());
+  leader.write('CREATE TABLE t (a)');
+  await leader.save();
+  const reader = new MainFileReader(leader.main.share);
+  t.mock.method(fs, 'openSync', () => {
+    throw Object.assign(new Error('too many open files'), { code: 'EMFILE' });
+  });
+  assert.throws(() => reader.read(1, new Uint8Array(4096), 0), { code: 'overloaded' });
 });

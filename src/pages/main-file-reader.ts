@@ -1,5 +1,6 @@
 import fs from 'node:fs';
 
+import { QuorliteError } from '../base/errors.ts';
 import type { DiskFile } from '../storage/disk.ts';
 import type { BaseFile } from './base-file.ts';
 import type { SharedMainFile } from './main-file.ts';
@@ -47,12 +48,23 @@ class CurrentFile implements Pick<DiskFile, 'read' | 'close'> {
     while (generation % 2 === 1) ({ generation } = this.#sums);
     if (this.#generation !== generation) this.close();
     this.#generation = generation;
-    this.#descriptor ??= fs.openSync(this.#path, 'r');
+    this.#descriptor ??= openForReading(this.#path);
     return fs.readSync(this.#descriptor, into, 0, into.length, position);
   }
 
   close(): void {
     if (this.#descriptor !== null) fs.closeSync(this.#descriptor);
     this.#descriptor = null;
+  }
+}
+
+function openForReading(path: string): number {
+  try {
+    return fs.openSync(path, 'r');
+  } catch (cause) {
+    const { code } = cause as NodeJS.ErrnoException;
+    if (code !== 'EMFILE' && code !== 'ENFILE') throw cause;
+    const text = 'Cannot read the database: too many files are open. Raise the limit (ulimit -n)';
+    throw new QuorliteError('overloaded', text, { cause });
   }
 }

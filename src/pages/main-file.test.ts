@@ -262,3 +262,20 @@ test('MainFile.hash() depends on the page contents, not on the checkpoint histor
   assert.deepEqual(hashes[1], hashes[0]);
   assert.deepEqual(hashes[2], hashes[0]);
 });
+
+test('MainFile.checkpoint() fails if a damaged frame header ends the WAL early', () => {
+  const disk = stateDisk();
+  const versions = new RecordedVersions(IMAGES);
+  const main = openState(disk);
+  save(main, versions, 1);
+  disk.fault = ({ operation }) => {
+    if (operation !== 'rename') return null;
+    disk.fault = null;
+    // Mark the first frame as the last one, by making its commit field nonzero.
+    disk.flip(`${DIRECTORY}/main.db-wal.tmp`, 36, 1);
+    return null;
+  };
+  assert.throws(() => save(main, versions, 2), { code: 'corrupt' });
+  save(main, versions, 2);
+  assert.equal(checkPages(openState(disk), versions), 2);
+});

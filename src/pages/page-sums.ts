@@ -119,15 +119,14 @@ export class PageSums {
   }
 
   /**
-   * Switches to the checksums `next` after `main.db` was replaced. Other threads cannot read the
-   * file until the callback `then` returns, so it can safely invalidate reads of the old database.
+   * Runs `replace`, which must replace `main.db` and adopt the new checksums. Other threads cannot
+   * read the file meanwhile, and reopen it afterwards.
    */
-  replace(next: PageSums, then: () => void): void {
+  replaceFile(replace: () => void): void {
     Atomics.add(this.#words, GENERATION, 1);
     this.begin();
     try {
-      this.adopt(next, 0);
-      then();
+      replace();
     } finally {
       this.end();
       Atomics.add(this.#words, GENERATION, 1);

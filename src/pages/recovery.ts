@@ -101,6 +101,9 @@ function* redoLog(directory: StateDirectory, next: PageSums, live: LiveFile): Ta
   const log = directory.open('main.db-wal');
   try {
     if (!isWalOf(log, next.firstPage.stamp)) return false;
+    // The crashed process may not have synced the WAL's name. Without this sync, a power failure
+    // could lose the WAL while main.db is only partly updated.
+    yield directory.synced();
     yield* moveLog(log, next, live, directory.clock);
     return true;
   } finally {

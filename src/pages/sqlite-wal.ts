@@ -86,7 +86,8 @@ export class WalReader {
   readonly #frame = new Uint8Array(FRAME_BYTES);
   readonly #view = new DataView(this.#frame.buffer);
   #position = HEADER_BYTES;
-  #isOver = false;
+  /** The database size in pages, as given by the commit frame. It is 0 until that frame is read. */
+  pageCount = 0;
 
   constructor(file: DiskFile) {
     this.#file = file;
@@ -95,11 +96,13 @@ export class WalReader {
 
   /** Advances to the next frame; returns the number of its page, 0 at the end. */
   next(): number {
-    if (this.#isOver || this.#file.read(this.#frame, this.#position) < FRAME_BYTES) return 0;
+    if (this.pageCount !== 0 || this.#file.read(this.#frame, this.#position) < FRAME_BYTES)
+      return 0;
     this.#position += FRAME_BYTES;
     // Stop at the first commit: a sqlite3 shell may have appended more frames.
-    this.#isOver = this.#view.getUint32(WORD) !== 0;
-    return this.#view.getUint32(0);
+    const page = this.#view.getUint32(0);
+    if (page !== 0) this.pageCount = this.#view.getUint32(WORD);
+    return page;
   }
 }
 

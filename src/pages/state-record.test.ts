@@ -72,7 +72,7 @@ test('readState() rejects a state that a newer release wrote', () => {
   const bytes = write(someState());
   assert.throws(() => read(bytes.with(bytes.length - 10, 2)), {
     code: 'wrong-version',
-    message: /format 2/,
+    message: /version 2/,
   });
 });
 

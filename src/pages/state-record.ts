@@ -136,8 +136,8 @@ function decodeRecord(bytes: Uint8Array): Fields {
   if (version !== STATE_VERSION || coding !== 0 || pageBytes !== PAGE_BYTES) {
     throw new QuorliteError(
       'wrong-version',
-      `Cannot read the database state file: it has format ${version}, but this ` +
-        `version of quorlite reads format ${STATE_VERSION}`,
+      `Cannot read the database state file: this version of quorlite does not support its ` +
+        `format (version ${version}, encoding ${coding}, page size ${pageBytes})`,
     );
   }
   if (reader.failed) throw damaged('it contains a number that is out of range');

@@ -1,3 +1,4 @@
+import { QuorliteError } from '../base/errors.ts';
 import type { DiskFile } from '../storage/disk.ts';
 import { type BaseFile, DamagedPage, PAGE_BYTES } from './base-file.ts';
 import type { PageSums } from './page-sums.ts';
@@ -35,7 +36,9 @@ export class StoredPages implements BaseFile {
   #readRaw(page: number): boolean {
     try {
       return this.#file.read(this.#bytes, (page - 1) * PAGE_BYTES) === PAGE_BYTES;
-    } catch {
+    } catch (error) {
+      // Running out of file descriptors does not mean that the file is damaged.
+      if (error instanceof QuorliteError && error.code === 'overloaded') throw error;
       return false;
     }
   }
