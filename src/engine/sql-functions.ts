@@ -152,7 +152,8 @@ export class SqlFunctions {
     if (address === 0) throw new SqliteError(RESULT.nomem, 'out of memory');
     const known = heap.word(address);
     if (known !== 0) return known;
-    const number = ++this.#groupsBegun;
+    // The number must be nonzero and fit in 32 bits.
+    const number = (this.#groupsBegun++ % 0x7fff_ffff) + 1;
     heap.int32[address >> 2] = number;
     this.#groups.set(number, this.#functionOf(context).begin());
     return number;
