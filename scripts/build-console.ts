@@ -1,4 +1,4 @@
-// npm run build:console: console/ becomes dist/console/, with a compressed copy of each file.
+// npm run build:console: builds the web console into dist/console/, with a gzip copy of each file.
 
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,7 +18,7 @@ await build({
     outDir,
     emptyOutDir: true,
     assetsDir: '',
-    // The content security policy forbids data: URLs.
+    // Do not inline assets as data: URLs, because the content security policy forbids those.
     assetsInlineLimit: 0,
     rolldownOptions: { checks: { bundlerTimings: false } },
     license: { fileName: 'LICENSES.md' },

@@ -1,14 +1,14 @@
 // npm run check: runs all static checks.
 //
-//   npm run check                every step; nothing is written
-//   npm run check -- lint tidy   some steps
-//   npm run fix                  formats, and lets the linter repair what it can
+//   npm run check                runs every step, without changing any file
+//   npm run check -- lint tidy   runs only the named steps
+//   npm run fix                  applies the linter's automatic fixes and formats the code
 
 import { spawn } from 'node:child_process';
 
 import { ROOT } from './root.ts';
 
-/** One step: a JavaScript file and its arguments, run with this Node. */
+/** One check. `args` are a script and its arguments, which are run with the current Node binary. */
 interface Step {
   readonly name: string;
   readonly args: readonly string[];

@@ -13,7 +13,7 @@ const FOLDERS_SKIPPED: ReadonlySet<string> = new Set([
 /**
  * Lists the files at or under `path`, sorted, as paths relative to `root` with forward slashes.
  *
- * A path that does not exist has no files: layers may not exist yet.
+ * Returns an empty list if the path does not exist.
  */
 export function listFiles(root: string, path: string = ''): string[] {
   const found = statSync(join(root, path), { throwIfNoEntry: false });

@@ -1,8 +1,8 @@
-// The architecture, as data. A layer is a folder of src/ with one responsibility. It may import
-// only itself and the layers in its `imports`, which must be listed above it. When you add a
-// dependency, give the reason here.
+// Defines which layers may import which. A layer is a folder of src/ with one responsibility. It
+// may import only its own files and the layers in its `imports`, which must be listed above it.
+// When you add a dependency, give the reason here.
 
-/** What one layer may use. */
+/** The import rules of one layer. */
 export interface Layer {
   /** The other layers it may import. */
   readonly imports: readonly string[];
@@ -10,7 +10,7 @@ export interface Layer {
   readonly pure?: true;
 }
 
-/** Every layer of src/; `index.ts` is the embedded library, the one file that is in no folder. */
+/** The layers of src/, by folder name. The entry point `index.ts` counts as a layer of its own. */
 export const LAYERS: Readonly<Record<string, Layer>> = {
   base: { imports: [], pure: true },
 
@@ -29,9 +29,10 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   storage: { imports: ['base', 'raft'] },
   // Uses the value encoding of `result` and the log index type of `raft`.
   changes: { imports: ['base', 'raft', 'result', 'sql', 'storage'] },
-  // The `peer` and `serve` layers use TLS for their listeners; `host` and `db` only pass it on.
+  // The `peer` and `serve` layers use TLS for their listeners. The `host` and `db` layers import
+  // this layer only to pass the TLS settings along.
   tls: { imports: ['base'] },
-  // Loads the gRPC packages, so other layers import it only when gRPC is asked for.
+  // Importing this layer loads the gRPC packages, so other layers do so only when gRPC is enabled.
   grpc: { imports: ['base'] },
   // The gRPC transport loads its `.proto` file with the `grpc` layer. The `library` and `cli`
   // layers choose the transport.
@@ -122,11 +123,11 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'access',
     ],
   },
-  // Builds its own requests and sends them through `api`.
+  // Imports `command` to build requests and `api` to send them.
   libsql: { imports: ['base', 'command', 'api'] },
   // Reuses the file-saving helper of `api`.
   archive: { imports: ['base', 'db', 'api'] },
-  // Reuses the abortable wait of `api`.
+  // Imports `api` for its helper that stops waiting for a promise when a signal is aborted.
   discovery: { imports: ['base', 'api'] },
   // Imports `command` for the database settings, in which sinks are configured.
   sinks: { imports: ['base', 'command', 'changes', 'db'] },
@@ -173,8 +174,8 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'serve',
     ],
   },
-  // Published as `quorlite/craq`. Keeps objects either in SQL tables, through the `api` layer, or
-  // in separate key-value stores, to which it applies commands as the `consensus` layer does.
+  // Published as `quorlite/craq`. Imports `api` to store objects in SQL tables. It can also store
+  // them in key-value stores, for which it reuses the state machine code of `consensus`.
   craq: { imports: ['base', 'chain', 'storage', 'peer', 'replica', 'host', 'consensus', 'api'] },
   // Imports `sql` to split shell scripts into statements, `catalog` to recover a stopped node's
   // files, and `access` to list the permissions in the help text. The `doctor` command imports
@@ -205,5 +206,5 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'index.ts': { imports: ['base', 'functions', 'api', 'library'] },
 };
 
-/** What every test and suite may import besides its layer and that layer's imports. */
+/** The layers that any test may import, in addition to those that its own layer may import. */
 export const TEST_IMPORTS: readonly string[] = ['base'];

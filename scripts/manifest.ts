@@ -1,9 +1,10 @@
-// prepack and postpack: the package that users get has a package.json of its own.
+// Run by npm's prepack and postpack hooks. Temporarily replaces the development package.json with
+// the reduced one that is published.
 //
-//   node scripts/manifest.ts publish   puts the published manifest in place
-//   node scripts/manifest.ts restore   brings the checkout's manifest back
-//   node scripts/manifest.ts refuse    stops `npm publish` of the folder: npm reads the manifest
-//                                      again after postpack and would publish the checkout's
+//   node scripts/manifest.ts publish   writes the package.json to publish
+//   node scripts/manifest.ts restore   restores the development package.json
+//   node scripts/manifest.ts refuse    makes `npm publish` of the folder fail, because npm would
+//                                      reread and publish the restored development package.json
 
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -7,7 +7,7 @@ import { makeRepository } from './tidy/repository.ts';
 const findings = (files: Record<string, string>): string[] =>
   checkAll(makeRepository(files)).map(({ file, line, message }) => `${file}:${line}: ${message}`);
 
-/** For each check, a repository with exactly one fault of its kind. */
+/** For each check, the files of a repository that violates that check exactly once. */
 const FAULTS: Readonly<Record<string, Record<string, string>>> = {
   bugs: { 'docs/known-bugs.md': '| X1 | a bug that no test names |' },
   changelog: { 'CHANGELOG.md': '# Changes' },
@@ -36,14 +36,14 @@ test('checkAll() orders what it finds by file and line', () => {
   assert.deepEqual(places, ['sim/a.ts:1', 'sim/a.ts:2', 'sim/b.ts:1', 'sim/b.ts:2']);
 });
 
-test('checkAll() allows an exception with a reason, on the line or above', () => {
+test('checkAll() honors a suppression comment on the same line or the line above', () => {
   assert.deepEqual(findings({ 'sim/a.ts': 'enum A {} // tidy-allow words: the wire says so' }), []);
   assert.deepEqual(findings({ 'sim/a.ts': '// tidy-allow words: the wire\nenum A {}' }), []);
   assert.equal(findings({ 'sim/a.ts': '// tidy-allow words: the wire\n\nenum A {}' }).length, 2);
   assert.equal(findings({ 'sim/a.ts': '// tidy-allow sizes: the wire\nenum A {}' }).length, 2);
 });
 
-test('checkAll() refuses an exception without a reason or a fault', () => {
+test('checkAll() reports a suppression comment that gives no reason or is unused', () => {
   assert.match(findings({ 'sim/a.ts': '// tidy-allow words\nenum A {}' }).join(), /needs a reason/);
   assert.match(findings({ 'sim/a.ts': '// tidy-allow words: a' }).join(), /suppresses no finding/);
 });

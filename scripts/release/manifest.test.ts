@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { publishedManifest } from './manifest.ts';
 
-test('publishedManifest() leaves out Node, the tools and the scripts', () => {
+test('publishedManifest() omits the Node binaries, devDependencies and scripts', () => {
   const manifest = {
     name: 'quorlite',
     scripts: { test: 'node scripts/test.ts' },

@@ -16,7 +16,7 @@ import {
 import { checkSizes } from './sizes.ts';
 import { checkWords } from './words.ts';
 
-/** All checks, by the name used in exception comments. */
+/** All checks, by the name that a suppression comment uses to refer to them. */
 export const CHECKS: Readonly<Record<string, Check>> = {
   bugs: checkBugs,
   changelog: checkChangelog,
@@ -46,7 +46,7 @@ interface Allowed {
 /**
  * Runs every check and returns the findings, sorted by file and line.
  *
- * An exception without a reason, or one that suppresses nothing, is itself a finding.
+ * A suppression comment that gives no reason, or that suppresses nothing, is also reported.
  */
 export function checkAll(repository: Repository): Finding[] {
   const allowed = repository.sources.flatMap(findAllowed);
@@ -59,7 +59,7 @@ export function checkAll(repository: Repository): Finding[] {
     }),
   );
   const idle = allowed.filter((each) => !used.has(each) || each.reason === undefined);
-  return [...findings, ...idle.map(judgeAllowed)].sort(
+  return [...findings, ...idle.map(suppressionFinding)].sort(
     (a, b) => compare(a.file, b.file) || a.line - b.line,
   );
 }
@@ -78,7 +78,7 @@ function covers(allowed: Allowed, check: string, { file, line }: Finding): boole
   return allowed.check === check && allowed.file === file && near;
 }
 
-function judgeAllowed({ file, line, check, reason }: Allowed): Finding {
+function suppressionFinding({ file, line, check, reason }: Allowed): Finding {
   const message =
     reason === undefined
       ? `tidy-allow ${check} needs a reason: "tidy-allow ${check}: why"`

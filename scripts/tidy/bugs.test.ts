@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { checkBugs } from './bugs.ts';
 import { makeRepository } from './repository.ts';
 
-/** Returns the findings when a test cites `cited` and the page lists E1 and L13. */
+/** Runs the check on a test title that cites `cited` and a known-bugs.md that lists E1 and L13. */
 function findings(cited: string): string[] {
   const repository = makeRepository({
     'docs/known-bugs.md': '| | what |\n| --- | --- |\n| E1 | one |\n| L13 | another |\n',
@@ -13,11 +13,11 @@ function findings(cited: string): string[] {
   return checkBugs(repository).map(({ file, line, message }) => `${file}:${line} ${message}`);
 }
 
-test('checkBugs() passes when tests and the page name the same bugs', () => {
+test('checkBugs() passes when tests and known-bugs.md name the same bugs', () => {
   assert.deepEqual(findings('L13, E1'), []);
 });
 
-test('checkBugs() refuses a bug that only a test names, and one that only the page has', () => {
+test('checkBugs() reports bugs that are missing from known-bugs.md or from the tests', () => {
   assert.deepEqual(findings('E1, R2'), [
     'src/a.test.ts:2 describe bug R2 in docs/known-bugs.md',
     'docs/known-bugs.md:4 no test title cites bug L13: cite it, or delete this row',

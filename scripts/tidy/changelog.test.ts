@@ -23,7 +23,7 @@ What changed for people who run it.
 
 ### Internals
 
-- One room less.
+- Removed a layer.
 `;
 
 const findings = (text: string): string[] =>
@@ -42,13 +42,13 @@ const REFUSED: readonly (readonly [string, string, RegExp])[] = [
   ['## 0.1.0 (2026-11-21)', '## 0.1.0 (yesterday)', /^12 write a release/],
   ['### Features', '### Added', /^7 unknown section: the sections are/],
   ['### Internals', '### Safety and performance', /^18 keep each section once/],
-  ['- One room less.', 'One room less.', /^20 write one item per change/],
+  ['- Removed a layer.', 'One room less.', /^20 write one item per change/],
   ['### Features', '', /^9 move this item under a section heading/],
   ['What changed', '### Features\n\nWhat changed', /^3 move this section under a release heading/],
 ];
 
 for (const [good, bad, expected] of REFUSED) {
-  test(`checkChangelog() refuses ${JSON.stringify(bad)} for ${JSON.stringify(good)}`, () => {
+  test(`checkChangelog() rejects ${JSON.stringify(bad)} instead of ${JSON.stringify(good)}`, () => {
     assert.match(findings(GOOD.replace(good, bad))[0] ?? '', expected);
   });
 }

@@ -7,11 +7,11 @@ import { makeRepository } from './repository.ts';
 const dead = (files: Record<string, string>): string[] =>
   checkDead(makeRepository(files)).map(({ file }) => file);
 
-test('checkDead() finds a file nobody imports, even when it names itself', () => {
+test('checkDead() reports a file that is never imported, even if it refers to itself', () => {
   assert.deepEqual(dead({ 'src/raft/a.ts': "const me = './a.ts';" }), ['src/raft/a.ts']);
 });
 
-test('checkDead() finds a suite nobody runs', () => {
+test('checkDead() reports a shared test suite that no test imports', () => {
   assert.deepEqual(dead({ 'src/raft/a.suite.ts': '' }), ['src/raft/a.suite.ts']);
 });
 

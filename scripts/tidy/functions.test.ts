@@ -12,19 +12,19 @@ const bodies = (text: string): string[] => {
   return findBodies(code).map(({ open, close }) => text.slice(open, close + 1));
 };
 
-test('checkFunctions() allows 70 lines with the braces', () => {
+test('checkFunctions() allows 70 lines, including the braces', () => {
   assert.equal(count(`function f() {\n${lines(68)}}`), 0);
   assert.equal(count(`function f() {\n${lines(69)}}`), 1);
 });
 
-test('checkFunctions() names the line and the size', () => {
+test('checkFunctions() reports the line number and the length of the function', () => {
   const repository = makeRepository({ 'src/a.ts': `\n\nfunction f() {\n${lines(70)}}` });
   const [finding] = checkFunctions(repository);
   assert.equal(finding?.line, 3);
-  assert.match(finding?.message ?? '', /^72 lines in one function are more than 70/);
+  assert.match(finding?.message ?? '', /^this function has 72 lines \(limit 70\)/);
 });
 
-test('checkFunctions() allows a long dispatch, but no long function with a switch in it', () => {
+test('checkFunctions() allows a long function only if nearly all of it is one switch', () => {
   const dispatch = `switch (message.kind) {\n${lines(90)}}\n`;
   assert.equal(count(`function f() {\n${lines(10)}${dispatch}}`), 0);
   assert.equal(count(`function f() {\n${lines(20)}${dispatch}}`), 1);

@@ -3,10 +3,10 @@ import { type Finding, type Repository, type SourceFile, lineAt } from './reposi
 /** The maximum number of lines in a function, including its braces. */
 export const FUNCTION_LINES_MAX = 70;
 
-/** A function that is one `switch` may be longer, with at most this many other lines. */
+/** A function with a long `switch` is exempt if it has at most this many lines outside it. */
 const AROUND_SWITCH_LINES_MAX = 15;
 
-/** Words before a parenthesis that make it a statement, not a function. */
+/** Keywords that show that the parenthesis after them does not start a parameter list. */
 const STATEMENTS = /\b(?:if|for|while|switch|catch|with|await)\s*$/;
 
 /** Limits the length of functions. A single `switch` or a `describe` block may be longer. */
@@ -20,7 +20,7 @@ export function checkFunctions(repository: Repository): Finding[] {
         file: file.path,
         line: lineAt(file.text, open),
         message:
-          `${lines} lines in one function are more than ${FUNCTION_LINES_MAX}: ` +
+          `this function has ${lines} lines (limit ${FUNCTION_LINES_MAX}): ` +
           'move some of it into helper functions',
       })),
   );
@@ -32,7 +32,7 @@ interface Body {
   readonly close: number;
 }
 
-/** Finds the bodies of functions, methods and arrows in masked code. */
+/** Finds all function bodies. Comments and literals in `code` must be blanked out by `mask`. */
 export function findBodies(code: string): Body[] {
   const pairs = matchBrackets(code);
   const opens = new Set<number>();

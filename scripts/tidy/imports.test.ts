@@ -10,13 +10,13 @@ const findings = (path: string, text: string): string[] =>
     ({ file, line, message }) => `${file}:${line}: ${message}`,
   );
 
-test('checkImports() lets a layer import itself and the layers on its line', () => {
+test('checkImports() lets a layer import itself and its declared dependencies', () => {
   const text = "import './a.ts';\nimport '../raft/b.ts';\nimport '../base/c.ts';\n";
   assert.deepEqual(findings('src/storage/x.ts', text), []);
   assert.deepEqual(findings('src/serve/http/x.ts', "import '../../db/d.ts';"), []);
 });
 
-test('checkImports() refuses every other layer', () => {
+test('checkImports() rejects an import of an undeclared layer', () => {
   assert.deepEqual(findings('src/raft/x.ts', "\nimport '../storage/disk.ts';"), [
     'src/raft/x.ts:2: raft may not import storage: declare what it needs as an interface in ' +
       'raft, or allow the import in scripts/layers.ts',
@@ -26,13 +26,13 @@ test('checkImports() refuses every other layer', () => {
   assert.equal(findings('src/raft/x.ts', "import '../index.ts';").length, 1);
 });
 
-test('checkImports() refuses imports of what is outside src/', () => {
+test('checkImports() rejects imports of files outside src/', () => {
   for (const target of ['../../sim/disk.ts', '../../test/a.ts', '../../scripts/root.ts']) {
     assert.match(findings('src/cli/x.ts', `import '${target}';`).join(), /must not import/);
   }
 });
 
-test('checkImports() gives tests and suites their layer, its imports and base', () => {
+test('checkImports() applies the same rules to tests, but always allows the base layer', () => {
   assert.deepEqual(findings('src/index.test.ts', "import './base/errors.ts';"), []);
   assert.equal(findings('src/index.ts', "import './raft/raft.ts';").length, 1);
   assert.equal(findings('src/raft/x.test.ts', "import '../storage/disk.ts';").length, 1);

@@ -23,7 +23,7 @@ function checkFile(file: SourceFile): Finding[] {
   const allowed = [name, ...layer.imports, ...(test ? TEST_IMPORTS : [])];
   return file.imports.flatMap(({ specifier, line }) => {
     const message = specifier.startsWith('.')
-      ? judgeOwn(name, allowed, resolveFrom(file.path, specifier))
+      ? checkLocalImport(name, allowed, resolveFrom(file.path, specifier))
       : layer.pure && !test
         ? `${name} is pure and may not import '${specifier}': pass the dependency in as an argument`
         : undefined;
@@ -31,7 +31,11 @@ function checkFile(file: SourceFile): Finding[] {
   });
 }
 
-function judgeOwn(name: string, allowed: readonly string[], target: string): string | undefined {
+function checkLocalImport(
+  name: string,
+  allowed: readonly string[],
+  target: string,
+): string | undefined {
   if (!target.startsWith('src/')) {
     return `src/ must not import ${target}, which is outside src/`;
   }

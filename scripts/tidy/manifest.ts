@@ -1,6 +1,6 @@
 import { type Repository, fileAt } from './repository.ts';
 
-/** The slice of package.json that the checks read. */
+/** The fields of package.json that the checks read. */
 export interface Manifest {
   readonly bin?: Readonly<Record<string, string>>;
   readonly exports?: Readonly<Record<string, string | Readonly<Record<string, string>>>>;

@@ -42,6 +42,6 @@ test('mask() tells a regex from a division', () => {
   assert.equal(mask('(a) / 2 // b').code, '(a) / 2     ');
 });
 
-test('mask() blanks a first line that names the interpreter', () => {
+test('mask() blanks a shebang line', () => {
   assert.equal(mask("#!/usr/bin/env it's\na").code, '                   \na');
 });

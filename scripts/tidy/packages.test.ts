@@ -11,7 +11,7 @@ const findings = (manifest: object, files: Record<string, string> = {}): string[
   );
 };
 
-test('checkPackages() requires a source for every export, and says it once', () => {
+test('checkPackages() reports each export without a source file once', () => {
   const manifest = {
     exports: {
       '.': { types: './dist/index.d.ts', default: './dist/index.js' },

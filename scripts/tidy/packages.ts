@@ -49,7 +49,7 @@ function checkDeclared(repository: Repository): Finding[] {
     );
 }
 
-/** A lockfile that names a registry ties everyone to the one its author happened to use. */
+/** Reports registry URLs in the lockfile, which would force everyone to use the same registry. */
 function checkLockfile(repository: Repository): Finding[] {
   const file = fileAt(repository, 'package-lock.json');
   return (file?.lines ?? []).flatMap((text, i) =>
@@ -58,8 +58,7 @@ function checkLockfile(repository: Repository): Finding[] {
           {
             file: 'package-lock.json',
             line: i + 1,
-            message:
-              'names a registry: run `npm install` in the checkout to remove the registry URLs',
+            message: 'the lockfile contains a registry URL: run `npm install` to remove it',
           },
         ]
       : [],

@@ -4,15 +4,15 @@ import { type Finding, type Repository } from './repository.ts';
 const PLACES: readonly { readonly pattern: RegExp; readonly instead: string }[] = [
   {
     pattern: /\/(?:work|root|Users\/\w+|home\/\w+)\/(?=[\w.])/,
-    instead: 'names a machine-specific folder: use a path inside the repository',
+    instead: 'this line refers to a machine-specific folder: use a path inside the repository',
   },
   {
     pattern: /\.\.\/shared(?![\w.-])|\bresearch\/[\w-]+\.md\b/,
-    instead: 'names a file outside the repository: summarize its content instead',
+    instead: 'this line refers to a file outside the repository: summarize its content instead',
   },
   {
     pattern: /:\/\/[^\s/'"]*?\b(?:registry|artifactory|nexus|verdaccio)[.:]/i,
-    instead: 'names a package registry: leave that to the configuration of each machine',
+    instead: 'this line contains a package registry URL: move it to your local npm configuration',
   },
 ];
 

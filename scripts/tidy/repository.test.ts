@@ -39,6 +39,6 @@ test('lineAt() counts from one', () => {
   );
 });
 
-test('resolveFrom() walks up', () => {
+test('resolveFrom() resolves a path that starts with ../', () => {
   assert.equal(resolveFrom('src/raft/raft.ts', '../base/assert.ts'), 'src/base/assert.ts');
 });

@@ -40,7 +40,7 @@ export function makeRepository(files: Readonly<Record<string, string>>): Reposit
     text,
     lines: text.split('\n'),
   }));
-  return { texts, sources: texts.filter((file) => file.path.endsWith('.ts')).map(takeApart) };
+  return { texts, sources: texts.filter((file) => file.path.endsWith('.ts')).map(analyze) };
 }
 
 /** The file at `path`, if there is one. */
@@ -65,7 +65,7 @@ export function resolveFrom(importer: string, specifier: string): string {
   return posix.join(posix.dirname(importer), specifier);
 }
 
-function takeApart(file: TextFile): SourceFile {
+function analyze(file: TextFile): SourceFile {
   const masked = mask(file.text);
   const imports = masked.strings
     .filter(({ at }) => isModuleName(masked.code.slice(Math.max(0, at - 30), at)))

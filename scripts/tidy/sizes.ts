@@ -16,12 +16,12 @@ export function checkSizes(repository: Repository): Finding[] {
     const linesMax = isTest(file.path) ? TEST_LINES_MAX : FILE_LINES_MAX;
     const lines = file.text.endsWith('\n') ? file.lines.length - 1 : file.lines.length;
     if (lines > linesMax) {
-      const message = `${lines} lines are more than ${linesMax}: split the file`;
+      const message = `this file has ${lines} lines (limit ${linesMax}): split it`;
       findings.push({ file: file.path, line: 1, message });
     }
     file.lines.forEach((line, i) => {
       if (line.length <= LINE_COLUMNS_MAX || line.includes('://')) return;
-      const message = `${line.length} columns are more than ${LINE_COLUMNS_MAX}: break the line`;
+      const message = `this line has ${line.length} columns (limit ${LINE_COLUMNS_MAX}): wrap it`;
       findings.push({ file: file.path, line: i + 1, message });
     });
     return findings;

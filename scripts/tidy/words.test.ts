@@ -8,25 +8,25 @@ const findings = (text: string, path = 'src/raft/a.ts'): string[] =>
   checkWords(makeRepository({ [path]: text })).map(({ line, message }) => `${line} ${message}`);
 
 const REFUSED: readonly (readonly [string, RegExp, string?])[] = [
-  ['export enum Role { leader }', /no enum/],
-  ['const enum Role {}', /no enum/],
-  ['class A {\n  private b = 1;\n}', /no private/],
-  ['class A {\n  public constructor() {}\n}', /no private/],
-  ['class A {\n  protected async b() {}\n}', /no private/],
-  ['let a: any;', /no any/],
-  ['let a: Map<string, any>;', /no any/],
-  ['let a = b as any;', /no any/],
-  ['let a: string | any[];', /no any/],
-  ['let a: () => any;', /no any/],
-  ['console.log(1);', /no console/, 'src/db/a.ts'],
-  ["test.only('a', f);", /no .only/, 'src/db/a.test.ts'],
-  ["test('a', { only: true }, f);", /no .only/, 'src/db/a.test.ts'],
-  ['await setTimeout(50);', /no sleep/, 'test/cluster/a.test.ts'],
-  ['await timers.setTimeout(50);', /no sleep/, 'test/cluster/a.test.ts'],
-  ['await sleep(50);', /no sleep/, 'src/db/a.suite.ts'],
-  ['await new Promise((resolve) => setTimeout(resolve, 5));', /no sleep/, 'sim/a.test.ts'],
-  ['// TODO later', /no to-do/],
-  ['/* FIXME */', /no to-do/],
+  ['export enum Role { leader }', /do not use enum/],
+  ['const enum Role {}', /do not use enum/],
+  ['class A {\n  private b = 1;\n}', /do not use private/],
+  ['class A {\n  public constructor() {}\n}', /do not use private/],
+  ['class A {\n  protected async b() {}\n}', /do not use private/],
+  ['let a: any;', /do not use `any`/],
+  ['let a: Map<string, any>;', /do not use `any`/],
+  ['let a = b as any;', /do not use `any`/],
+  ['let a: string | any[];', /do not use `any`/],
+  ['let a: () => any;', /do not use `any`/],
+  ['console.log(1);', /do not use console/, 'src/db/a.ts'],
+  ["test.only('a', f);", /remove .only/, 'src/db/a.test.ts'],
+  ["test('a', { only: true }, f);", /remove .only/, 'src/db/a.test.ts'],
+  ['await setTimeout(50);', /do not sleep/, 'test/cluster/a.test.ts'],
+  ['await timers.setTimeout(50);', /do not sleep/, 'test/cluster/a.test.ts'],
+  ['await sleep(50);', /do not sleep/, 'src/db/a.suite.ts'],
+  ['await new Promise((resolve) => setTimeout(resolve, 5));', /do not sleep/, 'sim/a.test.ts'],
+  ['// TODO later', /do not leave to-do/],
+  ['/* FIXME */', /do not leave to-do/],
 ];
 
 for (const [text, expected, path] of REFUSED) {
@@ -54,6 +54,6 @@ for (const [text, path] of ALLOWED) {
   });
 }
 
-test('checkWords() names the line of the word', () => {
+test('checkWords() reports the line number of the forbidden word', () => {
   assert.match(findings('a;\n\n  private b = 1;').join(), /^3 /);
 });

@@ -13,40 +13,40 @@ interface Banned {
 const BANNED: readonly Banned[] = [
   {
     pattern: /\benum\s+\w+\s*\{/g,
-    instead: 'no enum: use a union of string literals',
+    instead: 'do not use enum: use a union of string literals',
     part: 'code',
   },
   {
     pattern: /^\s*(?:private|protected|public)\s+[\w#*[]/gm,
-    instead: 'no private, protected or public: use #name for private members',
+    instead: 'do not use private, protected or public: use #name for private members',
     part: 'code',
   },
   {
     pattern: /(?:[:<|&]|\bas|=>)\s*any\b(?!\s*[.(])|,\s*any\s*[,>]/g,
-    instead: 'no any type: use `unknown` and narrow it',
+    instead: 'do not use `any`: use `unknown` and narrow it',
     part: 'code',
   },
   {
     pattern: /\bconsole\s*\./g,
-    instead: 'no console: use the Logger you were given',
+    instead: 'do not use console: use the Logger you were given',
     part: 'code',
     where: (path) => path.startsWith('src/') && !path.startsWith('src/cli/') && !isTest(path),
   },
   {
     pattern: /\.only\(|\bonly:\s*true/g,
-    instead: 'no .only: the other tests would not run',
+    instead: 'remove .only, or the other tests will not run',
     part: 'code',
     where: isTest,
   },
   {
     pattern: /\bawait\s+(?:\w+\.)?setTimeout\(|\bsleep\(|\bsetTimeout\(\s*resolve\b/g,
-    instead: 'no sleep in a test: wait for the condition',
+    instead: 'do not sleep in a test: wait for the condition',
     part: 'code',
     where: isTest,
   },
   {
     pattern: /\b(?:TODO|FIXME|XXX|HACK)\b/g,
-    instead: 'no to-do notes: do it, or write down the limit and its reason',
+    instead: 'do not leave to-do notes: do the work, or document the limitation and its reason',
     part: 'comments',
   },
 ];

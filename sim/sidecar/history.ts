@@ -1,4 +1,4 @@
-// One random history of three applications and their sidecars.
+// Simulates three applications and their sidecars under a random sequence of writes and faults.
 
 import assert from 'node:assert/strict';
 
@@ -23,10 +23,10 @@ const SCHEMA = `
     owner REFERENCES person ON DELETE CASCADE ON UPDATE CASCADE)`;
 
 /**
- * Runs the history for a seed and returns event counts. Throws unless all of these hold: all
- * database files end up equal, including a newly added one; without clock skew, each row of the
- * table `plain` has its last written value; with one shard and no table copy, two rows written
- * together to the table `pair` are always equal.
+ * Runs the simulation for a seed and returns how often each kind of fault occurred. Throws unless
+ * all files end up equal, including one that is added at the end. In runs without clock skew, each
+ * row of the table `plain` must also have the value written last. In runs with one shard and no
+ * table copies, rows written together to the table `pair` must always become visible together.
  */
 export async function runHistory(seed: number): Promise<ReadonlyMap<string, number>> {
   await using world = await World.start(seed % 3 === 0 ? 3 : 1);
@@ -35,7 +35,7 @@ export async function runHistory(seed: number): Promise<ReadonlyMap<string, numb
   return history.counts;
 }
 
-/** Checks for lost rows. A scan would treat them as deleted, so convergence would hide them. */
+/** Asserts that every row with a live version is either in its table or waiting for a retry. */
 function requireNoRowMissing({ sidecar: { isReady, replica } }: Site): void {
   if (!isReady || !replica.checkSchema() || replica.log.backlog.rows > 0) return;
   const isWaiting = `SELECT 1 FROM ${WAITING} WHERE slot = ? AND key = ?`;
@@ -51,7 +51,7 @@ class History {
   readonly #has: Readonly<Record<'skew' | 'pruning' | 'migrations', boolean>>;
   /** The last value written to each row of the table `plain`. */
   readonly #expected = new Map<number, number>();
-  /** Requests that timed out, and arrive later. */
+  /** Requests that were reported as timed out, but will still be delivered to the shard later. */
   readonly #late: (() => Promise<unknown>)[] = [];
   #isHealed = false;
   #serial = 0;
@@ -156,7 +156,8 @@ class History {
       `CREATE TABLE ${name} (id PRIMARY KEY); INSERT INTO ${name} VALUES (1)`,
     ];
     for (const old of added.map(String)) {
-      // A column cannot be dropped between its rename and the sidecar's next step.
+      // Never drop a renamed column (its name ends in "r"). The sidecar does not support dropping a
+      // column before it has noticed the rename.
       choices.push(
         old.endsWith('r') || this.#below(2) === 0
           ? `${alter} RENAME ${old} TO ${name}r`

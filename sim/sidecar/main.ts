@@ -1,4 +1,5 @@
-// npm run sim:sidecar -- [--seconds 60] [--seed FIRST]: random histories, one seed after the other.
+// Runs random sidecar simulations with consecutive seeds until the time is up or one fails. Usage:
+// npm run sim:sidecar -- [--seconds 60] [--seed FIRST]
 
 import { parseArgs } from 'node:util';
 
@@ -18,7 +19,7 @@ try {
     for (const [what, count] of await runHistory(seed)) totals[what] = (totals[what] ?? 0) + count;
     seed++;
   } while (performance.now() < end);
-  console.log(`${seed - Number(values.seed)} seeds from ${values.seed} on, no failure`, totals);
+  console.log(`${seed - Number(values.seed)} seeds passed, starting at ${values.seed}`, totals);
 } catch (error) {
   console.error(error, `\nTo reproduce: npm run sim:sidecar -- --seconds 0 --seed ${seed}`);
   process.exitCode = 1;

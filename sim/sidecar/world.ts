@@ -15,7 +15,7 @@ import { type SidecarStatus, statusOf } from '../../src/sidecar/status.ts';
 import { TestCluster } from '../../test/cluster/nodes.ts';
 import { contentOf, rowsOf } from '../../test/sidecar/content.ts';
 
-/** The steps of a sidecar, in the driver's order. */
+/** The `Replicator` methods that a sidecar calls in each round, in the order used in production. */
 export const STEPS = ['agree', 'collect', 'send', 'receive', 'copy', 'scan', 'resolve'] as const;
 
 /** If the sidecars are still busy after this many rounds, they are considered livelocked. */
@@ -73,7 +73,7 @@ export class Site {
   }
 }
 
-/** A set of sites that share the shards of a one-node cluster. */
+/** A set of simulated machines (sites) whose sidecars replicate through a one-node cluster. */
 export class World implements AsyncDisposable {
   readonly sites: Site[] = [];
   readonly cluster: TestCluster;
@@ -111,7 +111,7 @@ export class World implements AsyncDisposable {
     site.app.exec(sql);
   }
 
-  /** Runs these sidecars, or all, until none has work. */
+  /** Runs the sidecars of the given sites (by default all sites) until they are all idle. */
   async settle(...sites: readonly Site[]): Promise<void> {
     for (let [round, isBusy] = [0, true]; isBusy; round++) {
       assert.ok(round < ROUNDS_MAX, 'The sidecars never become idle');

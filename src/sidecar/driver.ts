@@ -6,20 +6,20 @@ import { FileWatcher } from './file/watcher.ts';
 import type { Replicator } from './replicator.ts';
 import { type SidecarStatus, STARTING, statusOf } from './status.ts';
 
-/** How often the shards are looked up, and progress is stored. */
+/** How often the list of shards is refreshed and the replication progress is saved. */
 const TICK_MS = 3000;
 
-/** The pause after a failure, and the minimum interval between status reports. */
+/** The pause after a failed step. It is also used as the minimum time between status reports. */
 const PAUSE_MS = 100;
 
-/** How often all tables are scanned, for writes that fire no trigger. */
+/** How often all tables are scanned to find writes that did not fire a trigger. */
 const SCAN_MS = 3_600_000;
 
 /** Runs the steps of a replicator whenever the file or a shard has changed. */
 export class Driver {
   readonly #replicator: Replicator;
   readonly #report: (status: SidecarStatus) => void;
-  /** Idle shards, for which a wait for new changes is in progress. */
+  /** The shards that are skipped when receiving, because we are waiting for them to change. */
   readonly #quiet = new Set<number>();
   #woken = Promise.withResolvers<void>();
   #isTickDue = true;
@@ -83,7 +83,7 @@ export class Driver {
       );
       await replicator.save();
     } catch {
-      // The changes stay in the file, and the next start sends them.
+      // Unsent changes stay in the file. The sidecar sends them when it next starts.
     }
   }
 

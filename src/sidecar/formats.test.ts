@@ -17,7 +17,7 @@ const codec = new RowCodec(
 const CELLS = [5n, '4B', null, 1.5, Uint8Array.of(255)];
 const DATA = '01010a0204014b0403000000000000f83f070501ff';
 
-test('rows, keys and hashes have their golden bytes', () => {
+test('rows, keys and hashes match their expected encodings', () => {
   assert.equal(toHex(codec.encode(CELLS)), DATA);
   assert.equal(toHex(codec.keyOf(CELLS) as Uint8Array), '04016b010a');
   assert.equal(hashOf(fromHex(DATA)), 116843299451835);
@@ -32,17 +32,17 @@ test('rows, keys and hashes have their golden bytes', () => {
   assert.throws(() => readRows(bytes.subarray(0, -1)), { code: 'corrupt' });
 });
 
-test('decode() skips columns that it does not know, and refuses a row that is cut short', () => {
+test('decode() skips unknown columns and rejects a truncated row', () => {
   assert.deepEqual(codec.decode(fromHex(`090102${DATA}`)), CELLS);
   assert.throws(() => codec.decode(fromHex(DATA.slice(0, -2))), { code: 'corrupt' });
 });
 
-test('nextTime() follows the wall clock, never goes back, and leaves room for corrections', () => {
+test('nextTime() follows the wall clock, never goes back, and keeps the low 10 bits zero', () => {
   assert.equal(nextTime(0n, 2), 2n << 20n);
   assert.equal(nextTime((2n << 20n) + 3n, 1), (2n << 20n) + 1024n);
 });
 
-test('decodeRevision() refuses a newer format, and statements that define nothing', () => {
+test('decodeRevision() rejects a newer format, and SQL that is not a schema definition', () => {
   const text =
     '{"format":1,"kind":"view","name":"v","table":"v","sql":"CREATE VIEW v AS SELECT 1",' +
     '"number":2,"object":1,"columns":[]}';

@@ -30,20 +30,23 @@ import {
 const COLLECT_MS = 100;
 
 /**
- * The application's file as one copy of the replicated tables. It does not talk to the cluster.
+ * Manages the application's file as one replica of the replicated tables. This class works only on
+ * the file and never contacts the cluster.
  *
- * Invariant: a received row is merged only while the change log is empty. So the stored versions
- * describe the file, and a write is later than every row that the application could have read.
+ * Invariant: a received row is merged only while the change log is empty. At that point every local
+ * write has been given a version, so the stored versions match the rows in the file. It also
+ * ensures that a local write gets a later timestamp than any row the application could have read.
  */
 export class FileReplica {
   readonly file: AppFile;
   readonly log: ChangeLog;
   readonly outbox: Outbox;
-  /** Scans that are not complete, by slot. */
+  /** The position of each unfinished table scan, by the table's slot (its id in this file). */
   readonly scans: Map<number, ScanPosition> = new Map();
   /**
-   * Tags sent rows so that they are skipped on receipt. It is renewed when the schema changes,
-   * because the file may then need those rows again.
+   * A random id that is sent with this sidecar's rows, so that it can skip them when they come back
+   * from the cluster. A schema change generates a new id, because the file may then need rows that
+   * it sent earlier, for example to restore a dropped table.
    */
   sender: number = newSender();
   /** Set when another connection changed the schema, which may mean that it restored a backup. */
@@ -51,11 +54,12 @@ export class FileReplica {
   readonly #patterns: TablePatterns;
   #tracked: readonly Tracked[] = [];
   #revisions: readonly Revision[] = [];
-  /** Tables whose logged changes are sent, by slot. */
+  /** The tables whose change log entries are sent to the cluster, by slot. */
   #sending: ReadonlyMap<number, Table> = new Map();
   #tables: ReadonlyMap<number, Table> = new Map();
-  /** The values of `#cookie` when the triggers were created, and when the schemas last matched. */
+  /** The schema fingerprint (see `#cookie`) when the capture triggers were last updated. */
   #captured = '';
+  /** The schema fingerprint when the file matched the cluster; empty if a comparison is needed. */
   #agreed = '';
   #hasHiddenTriggers = false;
   /** The last `schema_version` at which the file had our tables. */
@@ -73,12 +77,12 @@ export class FileReplica {
     return this.#tables;
   }
 
-  /** All objects, as of the last `reconcile`. */
+  /** All schema objects of the file, as of the last call to `reconcile`. */
   get tracked(): readonly Tracked[] {
     return this.#tracked;
   }
 
-  /** Slots of tables that have a unique index whose definition is not the cluster's. */
+  /** The slots of the tables that have a unique index on which this file and the cluster differ. */
   get disputed(): readonly number[] {
     const names = this.#tracked
       .filter(
@@ -103,7 +107,7 @@ export class FileReplica {
     return this.isAgreed;
   }
 
-  /** Makes sure that all tables have their triggers. */
+  /** Creates or updates the triggers that record each table's writes in the change log. */
   async capture(): Promise<void> {
     if (this.#captured !== '' && this.#captured === this.#cookie()) return;
     this.#captured = await this.#changeSchema(() => {
@@ -129,7 +133,8 @@ export class FileReplica {
           ...(isNewSchema ? unbind(one) : one),
           needsResend: first !== undefined,
         });
-      // Waiting and unsent rows refer to ids of the old schema, so discard them.
+      // The new shards will assign new table ids. Discard the queued incoming and outgoing rows,
+      // because they carry the old ids.
       if (isNewSchema)
         file.exec(`DELETE FROM ${VERSIONS} WHERE (slot, key) IN (SELECT slot, key FROM ${WAITING});
           DELETE FROM ${WAITING}; DELETE FROM ${OUTBOX}`);
@@ -150,7 +155,8 @@ export class FileReplica {
       this.scan(recaptured);
       this.#openTables(revisions);
       this.file.exec(`UPDATE ${WAITING} SET is_due = 0 WHERE slot IN (${this.disputed.join()})`);
-      // The rest of a transaction may have been discarded when its table was dropped.
+      // Dropping a table can discard the last log entries of a transaction. If the log is empty,
+      // mark the outbox's last transaction as complete, or it would wait for those entries forever.
       if (!this.log.observe()) this.outbox.end();
       if (restored.size > 0) this.#collect(Infinity);
       for (const slot of restored) forgetVersions(this.file, slot);
@@ -179,7 +185,7 @@ export class FileReplica {
       const merge = new Merge(file, this.#revisions);
       work(merge);
       merge.finish();
-      assert(!this.log.observe(), () => 'A trigger has captured a received row');
+      assert(!this.log.observe(), () => 'A received row was recorded as a local write');
       file.set('clock', String(merge.clock));
       const { outgoing: rows } = merge;
       if (rows.length > 0)
@@ -187,7 +193,8 @@ export class FileReplica {
       return true;
     };
     return await file.write(transaction).catch((error: unknown) => {
-      // After the rollback, the state in memory may be ahead of the file.
+      // The file was rolled back but the in-memory state was not. Force a schema comparison, which
+      // reloads that state from the file.
       if (hasBegun) this.#agreed = '';
       throw error;
     });
@@ -224,7 +231,7 @@ export class FileReplica {
     const tables = this.#tracked.flatMap((one) => {
       const revision = revisions[one.revision - 1];
       if (revision === undefined || keyColumns(revision.columns).length === 0) return [];
-      // The last changes of a dropped table are still sent.
+      // Include dropped tables, so that changes logged before the drop are still sent.
       const isKnown =
         one.object.sql === null
           ? one.columns.map(({ id }) => id).join() === revision.columns.map(({ id }) => id).join()
@@ -246,14 +253,17 @@ export class FileReplica {
     for (const table of this.#tables.values()) {
       const refusal = this.file.attempt(() => table.check());
       if (refusal === null) continue;
-      table.tracked.stopped = `the sidecar's SQLite cannot write to it: ${refusal}`;
+      table.tracked.stopped = `the sidecar cannot write to this table (${refusal})`;
       saveTracked(this.file, table.tracked);
     }
     this.#listTables();
     this.#hasHiddenTriggers = true;
   }
 
-  /** Returns a value that changes when the schema changes or a table resume is requested. */
+  /**
+   * Returns a fingerprint of the schema. It changes whenever the schema changes or the operator
+   * asks to resume a stopped table.
+   */
   #cookie(): string {
     const { file } = this;
     const versions = [file.number('PRAGMA schema_version'), file.number('PRAGMA user_version')];

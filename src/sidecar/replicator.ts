@@ -12,7 +12,7 @@ import type { TablePatterns } from './schema/objects.ts';
 import { latestOf, type Revision } from './schema/revision.ts';
 import { markIncomplete, saveTracked } from './schema/tracked.ts';
 
-/** A failed migration is retried after its duration multiplied by this factor. */
+/** A failed migration is retried after a delay of this many times the duration of the attempt. */
 const RETRY_FACTOR = 20;
 
 /** How a file is replicated. */
@@ -32,7 +32,10 @@ export class Replicator {
   readonly replica: FileReplica;
   /** Row counts since startup, and the age of the last received row. */
   readonly counts = { sent: 0, received: 0, delayMs: 0 };
-  /** The applied index of each shard. The value in the file may lag while no rows arrive. */
+  /**
+   * The log index up to which each shard has been applied. The copy stored in the file may be
+   * older, because it is saved only periodically while no rows arrive.
+   */
   applied: readonly number[] = [];
   readonly #file: AppFile;
   readonly #shards: Shards;
@@ -46,7 +49,10 @@ export class Replicator {
   #rowsMax: number;
   #copying: { readonly object: number; readonly shard: number; readonly after: Key | null } | null =
     null;
-  /** For each shard, the index that has to be applied before waiting rows are resolved. */
+  /**
+   * The log index that the file must reach in each shard before it retries the received rows that
+   * violated a constraint. Null if no retry is in progress.
+   */
   #barrier: number[] | null = null;
 
   constructor(file: AppFile, shards: Shards, options: ReplicatorOptions) {
@@ -90,7 +96,7 @@ export class Replicator {
       await this.#beginCopy(await Promise.all(ids.map((_, shard) => this.#store.prepare(shard))));
   }
 
-  /** Exchanges changes of the schema. */
+  /** Applies the cluster's schema changes to the file, and proposes local ones to the cluster. */
   async agree(): Promise<boolean> {
     if (this.isReady && this.replica.checkSchema()) return false;
     await this.replica.capture();
@@ -133,7 +139,8 @@ export class Replicator {
       if (unit.count > 0)
         await this.#store.write(outbox.rowsOf(unit), { sender: unit.sender, count });
     } catch (error) {
-      // The new and old rows together may exceed the transaction size limit. Retry with half.
+      // The transaction may have exceeded the shard's size limit, which also counts the rows that
+      // are overwritten. Send half as many rows next time.
       if (hasCode(error, 'sql') || hasCode(error, 'too-large'))
         this.#rowsMax = Math.ceil(unit.count / 2);
       throw error;
@@ -143,18 +150,21 @@ export class Replicator {
     if (!unit.isCut) this.#rowsMax = this.#options.transactionRows;
     else if (count === 1)
       this.#options.warn(
-        `A large transaction or backlog is replicated in parts of ${unit.count} rows: ` +
-          'see --transaction-rows',
+        `A large transaction or backlog is replicated in parts of ${unit.count} rows. ` +
+          'The option --transaction-rows sets the size of a part',
       );
     return true;
   }
 
-  /** Resolves when `receive` has work for a shard, or some seconds later. This is not a step. */
+  /**
+   * Resolves when a shard has new changes for `receive`, or after a timeout of some seconds. It may
+   * run concurrently with the other methods.
+   */
   wait(shard: number): Promise<void> {
     return this.#store.wait(shard, { after: this.applied[shard] ?? 0 });
   }
 
-  /** Applies the next transactions of these shards, together with their applied indexes. */
+  /** Applies the next transactions of these shards to the file, and saves the indexes reached. */
   async receive(shards: readonly number[]): Promise<boolean> {
     if (!this.isReady) return false;
     const { sender } = this.replica;
@@ -164,7 +174,8 @@ export class Replicator {
       const after = applied[shard] ?? 0;
       try {
         const part = await this.#store.receive(shard, { after, sender });
-        // Entries that change nothing, such as the first of a term, do not appear in the stream.
+        // There is nothing more to read, so treat the shard as caught up. The stream omits log
+        // entries that change nothing, so it might never reach the exact index in `#barrier`.
         if (part.through === after && this.#barrier !== null) this.#barrier[shard] = 0;
         applied[shard] = part.through;
         parts.push(part);
@@ -208,7 +219,10 @@ export class Replicator {
     return true;
   }
 
-  /** Scans the next rows. Copies come first, so that rows which the cluster has are not sent. */
+  /**
+   * Scans the next batch of rows for changes that no trigger logged. Does nothing while tables are
+   * being copied from the cluster, to avoid sending rows that the cluster already has.
+   */
   async scan(): Promise<boolean> {
     const { scans, tables, outbox } = this.replica;
     const table = [...tables.values()].find(({ tracked }) => scans.has(tracked.slot));
@@ -225,7 +239,8 @@ export class Replicator {
           Object.assign(tracked, { hasOwnRows: false, needsResend: false, missingRows: 'none' });
         saveTracked(this.#file, tracked);
       });
-      // The next schema comparison stops the replication of this table.
+      // Rows have disappeared without a DELETE. Force a schema comparison, which stops the
+      // replication of this table until the operator decides what to do.
       if (tracked.missingRows === 'found') this.#mayLackRevisions = true;
       if (!isDone || !this.isReady) return true;
     }
@@ -238,10 +253,13 @@ export class Replicator {
     return true;
   }
 
-  /** Resolves rows that violate a constraint, once the file has caught up with all shards. */
+  /**
+   * Retries received rows that violated a constraint, once the file has caught up with all shards.
+   */
   async resolve(): Promise<boolean> {
     const file = this.#file;
-    // Skip tables with a unique index that other nodes lack: it must not delete their valid rows.
+    // Skip tables with a unique index that other nodes lack. Resolving a conflict on such an index
+    // would delete rows everywhere, although they are valid on the other nodes.
     const isDecidable = `slot NOT IN (${this.replica.disputed.join()})`;
     if (
       !this.isReady ||
@@ -274,7 +292,7 @@ export class Replicator {
       if (!isKnown())
         throw new QuorliteError(
           'corrupt',
-          'Cannot apply a row: the cluster does not have its schema',
+          'Cannot apply a received row: it refers to a schema revision that the cluster lacks',
         );
     }
     while (this.isReady) {

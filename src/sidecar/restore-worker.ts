@@ -14,7 +14,7 @@ const file = openFile(path);
 try {
   file.run('ATTACH ? AS dump', dump);
   await file.write(() => {
-    // The dump already has what the application's triggers wrote.
+    // Disable the application's triggers, because the dump already contains the rows they wrote.
     hideTriggers(file, { shared: sharedNames(file), captures: true });
     for (const { object, columns } of loadTracked(file)) {
       if (object.sql === null || keyColumns(columns).length === 0) continue;

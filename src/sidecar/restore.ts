@@ -13,7 +13,7 @@ export interface Restore {
 /**
  * Replaces the rows of the replicated tables in one transaction, which replicates like any other.
  *
- * @throws {QuorliteError} `invalid-request`; nothing has changed then
+ * @throws {QuorliteError} `invalid-request` if the restore fails. The file is then unchanged.
  */
 export async function restore(workerData: Restore): Promise<void> {
   const url = new URL(sourceOrBuilt('./restore-worker.ts', import.meta.url), import.meta.url);

@@ -7,15 +7,16 @@ import { isInstalled, openExisting } from './file/install.ts';
 import type { Keep } from './file/layout.ts';
 import { loadTracked } from './schema/tracked.ts';
 
-/** How long to wait for the sidecar, and how often to poll. */
+/** How long to wait for the sidecar to handle a resume request. */
 const WAIT_MS = 10_000;
+/** How often to check whether the request has been handled. */
 const POLL_MS = 20;
 
 /**
  * Resumes replication of a stopped table or other object. Returns false if no sidecar handled the
  * request in time; the request then stays in the file until one does.
  *
- * @throws {QuorliteError} `invalid-request` when it is not stopped, or is stopped again
+ * @throws {QuorliteError} `invalid-request` if the object is not stopped, or cannot be resumed
  */
 export async function resume(path: string, name: string, keep: Keep): Promise<boolean> {
   const file = openExisting(path);
@@ -42,9 +43,9 @@ export function requestResume(file: AppFile, name: string, keep: Keep): Promise<
       ? loadTracked(file).filter((one) => one.stopped !== null)
       : [];
     const found = stopped.find(({ object }) => foldName(object.name) === foldName(name));
-    const others = stopped.map(({ object }) => object.name).join(', ') || 'nothing';
+    const others = stopped.map(({ object }) => object.name).join(', ') || 'none';
     if (found === undefined)
-      throw refusal(name, `its replication is not stopped. Stopped in this file: ${others}`);
+      throw refusal(name, `its replication is not stopped (stopped objects: ${others})`);
     file.set('resume', { ...file.get('resume'), [found.slot]: keep });
     return found.slot;
   });

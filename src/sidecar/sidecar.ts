@@ -23,7 +23,10 @@ import type { WorkerData, WorkerMessage } from './worker.ts';
 /** How often a node checks whether the shard leaders need rebalancing. */
 const BALANCE_MS = 3000;
 
-/** The maximum check interval. It grows after failures, because a failed transfer delays writes. */
+/**
+ * The longest time between attempts to rebalance the shard leaders. The interval grows after each
+ * failure, because a failed leadership transfer delays writes.
+ */
 const BALANCE_MS_MAX = 20_000;
 
 /** How long a sidecar continues to send pending changes at shutdown. */
@@ -46,7 +49,10 @@ export class Sidecar {
   readonly #logger: Logger;
   readonly #lock: Disposable;
   #status = STARTING;
-  /** Whether the node has joined the cluster. Until then, the node logs why it is waiting. */
+  /**
+   * Whether the node has joined the cluster. Until then, status warnings are not logged, because
+   * the node itself already logs why it is waiting.
+   */
   #isMember = false;
   #notices: ReadonlySet<string> = new Set();
   #revisionOf: (number: number) => Promise<Revision | undefined> = () =>
@@ -82,14 +88,18 @@ export class Sidecar {
       'Age of the last received change when it was applied.',
       status.delay_ms / 1000,
     );
-    gauge('failing', '1 while sending or applying fails.', Number(status.error !== ''));
+    gauge(
+      'failing',
+      '1 if the last attempt to replicate failed, otherwise 0.',
+      Number(status.error !== ''),
+    );
     gauge(
       'stopped',
       'Tables and other objects whose replication is stopped.',
       Object.keys(status.stopped).length,
     );
-    gauge('conflicts', 'Rows in the table of conflicts.', status.conflicts);
-    out.counter('quorlite_sidecar_rows_total', 'Changed rows, by direction.', [
+    gauge('conflicts', 'Rows saved for review in the conflicts table.', status.conflicts);
+    out.counter('quorlite_sidecar_rows_total', 'Rows sent to or received from the cluster.', [
       [{ direction: 'sent' }, status.sent_rows],
       [{ direction: 'received' }, status.received_rows],
     ]);
@@ -165,13 +175,13 @@ function noticesOf(status: SidecarStatus, path: string): ReadonlySet<string> {
         `quorlite sidecar-resume ${name} --db ${path} with --keep cluster or --keep local`,
     );
   if (status.conflicts > 0)
-    notices.add(`Some rows were not kept or not replicated: see the table ${CONFLICTS}`);
+    notices.add(`Some rows lost a conflict or could not be replicated. See the table ${CONFLICTS}`);
   if (status.delay_ms < -SKEW_MS_MAX)
     notices.add('Rows arrive with timestamps in the future: check the clocks of all machines');
   return notices;
 }
 
-/** Reads revisions from the cluster as they are needed. */
+/** Returns a function that looks up a schema revision by number in the cluster, with a cache. */
 function revisionsOf({
   databases,
 }: RunningNode): (number: number) => Promise<Revision | undefined> {

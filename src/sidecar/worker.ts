@@ -1,5 +1,5 @@
-// The thread that works on the application's file. A large transaction blocks it for a second or
-// more, which on the main thread would delay the node's heartbeats.
+// The worker thread that reads and writes the application's file. This work is kept off the main
+// thread because a large transaction blocks for a second or more, which would delay heartbeats.
 
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 

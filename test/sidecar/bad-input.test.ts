@@ -1,4 +1,4 @@
-// LOCK_SECONDS=60 holds the write lock for a minute.
+// Set LOCK_SECONDS=60 to make the write lock test hold the lock for a minute.
 
 import assert from 'node:assert/strict';
 import { mkdtempDisposableSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -22,7 +22,7 @@ test('a file that cannot be replicated is rejected with a helpful message', () =
   for (const [name, sql, message] of [
     ['journal', TABLE, /not in WAL mode. Run: sqlite3 .* 'PRAGMA journal_mode=WAL'/],
     ['wide', `PRAGMA encoding = 'UTF-16'; ${wal} ${TABLE}`, /UTF-16. Dump it/],
-    ['newer', wal + newer, /a newer quorlite has used it/],
+    ['newer', wal + newer, /used by a newer version of quorlite/],
   ] as const) {
     using app = new DatabaseSync(join(folder.path, name));
     app.exec(sql);
@@ -32,7 +32,7 @@ test('a file that cannot be replicated is rejected with a helpful message', () =
   assert.throws(() => openFile(join(folder.path, 'text')), /Cannot replicate .*not a database/);
 });
 
-test('running sidecars', async (t) => {
+test('running sidecars handle misuse and failures', async (t) => {
   await using machines = await Machines.start(`${TABLE} CREATE TABLE keyless (v)`);
   const { cluster, apps } = machines;
   const [a, b, c] = apps;

@@ -1,4 +1,4 @@
-// WRITE_SECONDS=60 for a longer run.
+// Set WRITE_SECONDS=60 to make the applications write for a minute instead of 3 seconds.
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -13,7 +13,10 @@ import { fileOf, Machines, statusWhen } from './machines.ts';
 
 const WRITE_MS = 1000 * Number(process.env['WRITE_SECONDS'] ?? 3);
 
-/** A committed write. Times are in ms on a shared clock, which SQLite truncates to integers. */
+/**
+ * A transaction committed by application.py. `start` and `end` are wall-clock times in ms. SQLite
+ * truncates its own timestamps to whole milliseconds, so comparisons must allow 1 ms of error.
+ */
 interface Committed {
   readonly id: string;
   readonly key: number;
@@ -28,7 +31,7 @@ interface Transaction {
 }
 
 for (const shards of [1, 3]) {
-  test(`Python writes on three nodes while they are killed: ${shards} shards`, async (t) => {
+  test(`no application write is lost when sidecars are killed (${shards} shards)`, async (t) => {
     await using nats = await NatsServer.start();
     await using machines = await Machines.start(
       `CREATE TABLE entry (id TEXT PRIMARY KEY, amount);
@@ -54,11 +57,11 @@ for (const shards of [1, 3]) {
         (ends.get(winners.get(key) ?? '') ?? 0) >= start - 1,
         `row ${id} was overwritten by an earlier write`,
       );
-      if (shards === 1) assert.equal(balance, 0, 'A part of a transaction was visible');
+      if (shards === 1) assert.equal(balance, 0, 'A reader saw a partly applied transaction');
     }
     const streamed: string[] = [];
     const shared = new Map<number, string>();
-    // JetStream has removed the duplicates by their ids.
+    // No duplicates are expected, because JetStream discards messages whose id it has already seen.
     for await (const message of nats.messages<Transaction>('app')) {
       for (const { op, table, after } of message.json().changes) {
         if (table === 'entry') streamed.push(op === 'insert' ? String(after?.id) : op);

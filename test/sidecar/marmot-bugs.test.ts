@@ -1,4 +1,5 @@
-// The defects M1 to M12 of Marmot 0.3. In docs/known-bugs.md they are K1 to K12.
+// Checks that the sidecar does not have the twelve defects (M1 to M12) found in Marmot 0.3.
+// docs/known-bugs.md lists them as K1 to K12.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

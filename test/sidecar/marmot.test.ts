@@ -53,7 +53,7 @@ class Pane {
   }
 }
 
-test("Marmot's README session, its control pane, a node that joins, and -cleanup", async () => {
+test("Marmot's README commands, control pane, node joining and -cleanup all work", async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'quorlite-marmot-'));
   Object.assign(process.env, { TMPDIR: folder.path, AUTH_KEY: KEY });
   const ports = await findFreePorts(6);

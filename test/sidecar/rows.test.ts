@@ -57,7 +57,7 @@ test('keys that SQLite considers equal identify the same row', async () => {
   assert.deepEqual(b.rows('SELECT x, y, typeof(z) FROM t'), [['K', 'y  ', 'real']]);
 });
 
-test("a write overrides one its node has seen, even if the node's clock is behind", async () => {
+test('a local write overrides a received row, even if the local clock is behind', async () => {
   await using world = await World.start();
   const [a, b] = await world.pair(TABLE);
   b.skewMs = -3_600_000;
@@ -88,7 +88,7 @@ test('moving unique values between rows of different shards loses no row', async
   assert.deepEqual([b.rows('SELECT count(*) FROM t'), b.status.conflicts], [[[30]], 0]);
 });
 
-test('triggers and cascades take effect once, and keep a local full-text index', async () => {
+test('triggers and cascades take effect once, and full-text indexes stay current', async () => {
   await using world = await World.start();
   const [a, b] = await world.pair(`${TABLE}
     CREATE TABLE audit (id INTEGER PRIMARY KEY, t REFERENCES t ON DELETE CASCADE);
@@ -148,7 +148,7 @@ test('shards can be added while sidecars run', async () => {
   assert.deepEqual(a.rows('SELECT count(*), sum(v) FROM t'), [[10, 10]]);
 });
 
-test('a transaction beyond the limit arrives in parts, with a warning', async () => {
+test('a transaction over the row limit arrives in parts, with a warning', async () => {
   await using world = await World.start();
   const [a] = await world.pair(TABLE);
   a.crash();

@@ -18,7 +18,10 @@ function resume(site: Site, keep: Keep): Promise<number> {
   return requestResume(site.sidecar.replica.file, 't', keep);
 }
 
-/** A migration, a query, and its result when another node has inserted (3, 'c') meanwhile. */
+/**
+ * Each case has a name, a migration, a query and the query's expected result. The result includes
+ * the row (3, 'c'), which another node inserts concurrently with the migration.
+ */
 const MIGRATIONS: readonly (readonly [string, string, string, string])[] = [
   ['renames', 'ALTER TABLE t RENAME v TO w; ALTER TABLE t RENAME TO u', 'w FROM u', 'a,b,c'],
   ['a dropped column', 'DROP INDEX i; ALTER TABLE t DROP v', '* FROM t', '1,2,3'],
@@ -46,7 +49,7 @@ const MIGRATIONS: readonly (readonly [string, string, string, string])[] = [
 ];
 
 for (const [name, migration, query, expected] of MIGRATIONS) {
-  test(`${name}: replicates to writing, migrating and new nodes`, async () => {
+  test(`a migration with ${name} reaches all nodes despite concurrent writes`, async () => {
     await using world = await World.start();
     const c = world.add(START);
     const [a, b] = await world.pair(START);
@@ -124,7 +127,7 @@ for (const keep of ['cluster', 'local'] as const) {
       "ALTER TABLE t ADD local; INSERT INTO t VALUES (4, 'd', 1); INSERT INTO other VALUES (1)",
     );
     await world.settle();
-    assert.match(b.status.stopped['t'] ?? '', /differs from the cluster's: CREATE TABLE t/);
+    assert.match(b.status.stopped['t'] ?? '', /differs from the cluster's \(CREATE TABLE t/);
     assert.deepEqual(a.rows('SELECT * FROM other'), [[1]]);
     await resume(b, keep);
     await world.converge();
@@ -198,11 +201,11 @@ test('a table that needs an application function stops, and other tables continu
   world.write(a, 'CREATE UNIQUE INDEX m ON t (mine(v)); INSERT INTO other VALUES (1)');
   await world.settle();
   world.write(a, 'INSERT INTO t VALUES (1, 1)');
-  assert.match(a.status.stopped['t'] ?? '', /cannot write to it: .*mine/);
+  assert.match(a.status.stopped['t'] ?? '', /cannot write to this table .*mine/);
   assert.deepEqual(b.rows('SELECT * FROM other'), [[1]]);
 });
 
-test('an old copy that joins drops a unique index that the cluster has dropped', async () => {
+test('an outdated file that joins does not bring back a dropped unique index', async () => {
   await using world = await World.start();
   const start = `${START} CREATE UNIQUE INDEX u ON t (v)`;
   const a = world.add(start);
@@ -262,7 +265,7 @@ test('a full-text index that is added to a table with rows is filled on all node
   assert.deepEqual(b.rows("SELECT rowid FROM f('a OR b')"), [[2]]);
 });
 
-test('rows that a rebuild changes are sent when the definition stays the same', async () => {
+test('rows changed by a table rebuild are sent even if the definition is unchanged', async () => {
   await using world = await World.start();
   const [a, b] = await world.pair(START);
   world.write(a, 'ALTER TABLE t ADD w');
@@ -272,7 +275,7 @@ test('rows that a rebuild changes are sent when the definition stays the same', 
   assert.equal(String(a.rows('SELECT v FROM t')), 'A,B');
 });
 
-test('the expression of a partial unique index is not computed for other rows', async () => {
+test('a partial index expression is not evaluated for rows outside the index', async () => {
   await using world = await World.start();
   const [a, b] = await world.pair(
     `${TABLE} CREATE UNIQUE INDEX u ON t (v ->> 0) WHERE json_valid(t.v)`,

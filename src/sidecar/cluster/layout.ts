@@ -3,13 +3,16 @@
 import type { TypedValue } from '../../result/typed-reader.ts';
 import { malformedRow, type Row } from '../rows/row.ts';
 
-/** The winning version of every row of the shard. */
+/** The table that holds the newest version of every application row in a shard. */
 export const ROWS = 'sidecar_rows';
 
-/** The revisions of the schema; only the first shard has any. */
+/** The table that holds the schema revisions. It is empty in every shard except the first. */
 export const SCHEMA = 'sidecar_schema';
 
-/** One row, which every transaction updates first to say which sidecar sends it. */
+/**
+ * A table with a single row. A sidecar writes its sender id there at the start of each transaction,
+ * so that it can later recognize its own transactions in the shard's change stream.
+ */
 export const SENDER = 'sidecar_sender';
 
 /** Idempotent statements that create the tables of a shard. */

@@ -15,8 +15,9 @@ export async function candidatesOf(databases: Databases): Promise<readonly NodeI
 }
 
 /**
- * Transfers each shard's leadership to the node in its `shardLeader` setting, or else round-robin.
- * If `from` is given, only the shards led by that node are transferred.
+ * Moves the leadership of each shard to the node named in the shard's `shardLeader` setting. Shards
+ * without that setting are assigned to the nodes round-robin. If `from` is given, only the shards
+ * that node `from` currently leads are moved.
  */
 export async function spreadLeaders(databases: Databases, from?: NodeId): Promise<void> {
   const names = shardNames(databases);

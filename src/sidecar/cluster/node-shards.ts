@@ -10,7 +10,7 @@ import type { Shards } from './shards.ts';
 /** Timeout of one cluster operation. */
 export const STEP_MS = 10_000;
 
-/** A write may have to wait for a large transaction of another node. */
+/** Timeout of a write. It is long because a write may wait for another node's large transaction. */
 const WRITE_MS = 30_000;
 
 /** The name of a shard's database. */
@@ -37,12 +37,18 @@ export async function createShards(databases: Databases, count: number): Promise
   }
 }
 
-/** Accesses the shards through the local node. Creates at least `count`, each with `sink`. */
+/**
+ * Returns a `Shards` implementation that uses the local node. Its `open` method creates shards
+ * until there are at least `count`, and configures each to deliver its changes to `sink`.
+ */
 export function nodeShards(
   databases: Databases,
   { count, sink }: { readonly count: number; readonly sink: string | null },
 ): Shards {
-  /** The database ids at the last `open`. Log indexes are invalid once a database is replaced. */
+  /**
+   * The database id of each shard when `open` was last called. A different id means that the
+   * database was replaced, which makes the caller's log indexes invalid.
+   */
   let groups: readonly number[] = [];
   const find = async (shard: number): Promise<Database> => {
     const database = await databases.find(shardName(shard));
@@ -57,7 +63,7 @@ export function nodeShards(
       const found = shardNames(databases).flatMap((_, shard) => infoOf(shard) ?? []);
       for (const [shard, { id, name, settings }] of found.entries()) {
         if (id === groups[shard]) continue;
-        // Each shard rotates a file of its own.
+        // Give each shard its own output file, because each sink rotates its file independently.
         const url = shard > 0 && sink?.startsWith('file:') === true ? `${sink}.${name}` : sink;
         if (!settings.changes) await databases.configure(name, { changes: true }, STEP_MS);
         if (url !== null && settings.sinks['sidecar']?.url !== url)

@@ -1,4 +1,5 @@
-// `Shards` over a message port, for the thread that works on the file.
+// Forwards calls of the `Shards` interface over a message port, from the sidecar's worker thread to
+// the main thread, where the node runs.
 
 import type { MessagePort } from 'node:worker_threads';
 

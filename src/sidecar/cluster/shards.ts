@@ -21,9 +21,12 @@ export interface Shards {
   execute(
     request: ShardRequest & { readonly transaction: string | null; readonly mayStayOpen: boolean },
   ): Promise<Reply>;
-  /** A linearizable read. */
+  /** Runs a linearizable read on a shard. */
   query(request: ShardRequest): Promise<Reply>;
-  /** Returns the next changes after an index. With `waits`, waits a few seconds for new ones. */
+  /**
+   * Returns a shard's next changes after the log index `after`. If there are none and `waits` is
+   * true, waits a few seconds for new ones.
+   */
   changes(request: {
     readonly shard: number;
     readonly after: number;

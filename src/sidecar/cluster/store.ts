@@ -15,7 +15,10 @@ import { decodeRevision, encodeRevision, type Revision } from '../schema/revisio
 import { CREATE_TABLES, ROW_WIDTH, ROWS, SCHEMA, SENDER, storedRow } from './layout.ts';
 import type { Shards } from './shards.ts';
 
-/** Rows per INSERT. Only two sizes are used, so that both statements stay prepared. */
+/**
+ * The number of rows in a multi-row INSERT. Leftover rows are inserted one by one, so that only two
+ * different statements have to be prepared and cached.
+ */
 const STATEMENT_ROWS = 32;
 const [UPSERT_ONE, UPSERT_MANY] = [upsertSql(1), upsertSql(STATEMENT_ROWS)];
 
@@ -28,7 +31,7 @@ const SELECT_PAGE = `SELECT * ${NEXT_ROWS} LIMIT 1 + (
     SELECT length(key) + ifnull(length(data), 0) AS size ${NEXT_ROWS} LIMIT ${BATCH.rows}
   )) WHERE total < ${BATCH.bytes})`;
 
-/** Whole transactions of one shard. */
+/** A batch of complete transactions read from one shard's change stream. */
 export interface Received {
   readonly rows: readonly Row[];
   /** The log index after which to continue reading. */
@@ -39,7 +42,7 @@ export interface Received {
 /** Reads and writes the rows and the schema stored in the cluster. Every write is idempotent. */
 export class Store {
   readonly #shards: Shards;
-  /** Changes that `wait` has read ahead, by shard. */
+  /** Changes that `wait` has fetched and `receive` has not consumed yet, by shard. */
   readonly #ahead = new Map<number, HistoryPart & { readonly after: number }>();
 
   constructor(shards: Shards) {
@@ -59,14 +62,20 @@ export class Store {
     return values.map((text) => decodeRevision(String(text)));
   }
 
-  /** Appends revisions, unless the first one's number is already taken in the cluster. */
+  /**
+   * Appends schema revisions to the cluster's list. Does nothing if the list already has a revision
+   * with the same number as the first of them.
+   */
   async propose(revisions: readonly Revision[]): Promise<void> {
     const sql = `INSERT INTO ${SCHEMA} SELECT value ->> 'number', value FROM json_each(?1)
       WHERE (SELECT count(*) FROM ${SCHEMA}) < ?1 ->> '$[0].number'`;
     await this.#commit(0, [[[sql, `[${revisions.map(encodeRevision).join()}]`]]]);
   }
 
-  /** Merges rows into `count` shards. With one shard that is one transaction. */
+  /**
+   * Writes rows to the cluster, distributed over `count` shards, in one transaction per shard. A
+   * row replaces a stored row only if it is newer.
+   */
   async write(
     rows: Iterable<Row>,
     { sender, count }: { readonly sender: number; readonly count: number },
@@ -100,7 +109,7 @@ export class Store {
     return (await this.#shards.query({ shard, work: encodeWork(workOf([], false)) })).index;
   }
 
-  /** Resolves when a shard has changes after an index, or some seconds later. */
+  /** Resolves when a shard has changes after the index `after`, or after a timeout. */
   async wait(shard: number, { after }: { readonly after: number }): Promise<void> {
     const part = await this.#shards.changes({ shard, after, waits: true });
     if (part.records.length > 0) this.#ahead.set(shard, { ...part, after });
@@ -137,7 +146,8 @@ export class Store {
         if (!isOpen && rows.length >= BATCH.rows) return { rows, through: index, hasRevisions };
       }
       if (!isOpen) return { rows, through, hasRevisions };
-      // The start of the transaction came from another node; this node lacks the rest so far.
+      // Only the start of a transaction could be read, because this node has not applied the rest
+      // yet. Return no rows, so that the next call reads the transaction from its start.
       if (records.length === 0) return { rows: [], through: after, hasRevisions };
       from = through;
     }
@@ -185,7 +195,7 @@ export class Store {
 
 const hashed = new ByteWriter();
 
-/** The shard of a row, by the hash of its table and its primary key. */
+/** Returns the shard that stores a row, chosen by hashing the table id and the primary key. */
 export function shardOf({ object, key }: Pick<Row, 'object' | 'key'>, count: number): number {
   hashed.reset();
   return hashOf(writeCell(hashed.varint(object), key).view()) % count;

@@ -8,11 +8,15 @@ import { type FileState, INITIAL_STATE, STATE } from './layout.ts';
 const LOCK_WAIT_MS = 1000;
 
 /**
- * After it has held the write lock for `REST_MS_MIN`, the sidecar leaves it free for as long as it
- * held it. SQLite's busy handler tries at least every 100 ms, so a longer rest is not needed.
+ * After a write, the sidecar leaves the write lock free for as long as it held it, so that the
+ * application can write too. Pauses shorter than this minimum are postponed and added up.
  */
-const REST_MS_MIN = 20;
-const REST_MS_MAX = 110;
+const PAUSE_MS_MIN = 20;
+/**
+ * The longest pause between the sidecar's writes. An application that waits for the write lock
+ * retries at least every 100 ms (SQLite's busy handler), so this is long enough for it to succeed.
+ */
+const PAUSE_MS_MAX = 110;
 
 /** Primary result codes of SQLite. */
 const CODE = { error: 1, busy: 5, io: 10, full: 13, tooBig: 18, constraint: 19, mismatch: 20 };
@@ -24,13 +28,14 @@ export class AppFile implements Disposable {
   writtenAt = 0;
   readonly #database: DatabaseSync;
   readonly #statements = new Map<string, StatementSync>();
-  #restUntil = 0;
+  #pauseUntil = 0;
 
-  /** Creates the file if there is none. */
+  /** Opens the SQLite file at `path`, and creates it if it does not exist. */
   constructor(path: string) {
     this.path = path;
     this.#database = new DatabaseSync(path, {
-      // The originating node has already checked foreign keys and captured cascaded changes.
+      // Foreign keys were already checked on the node where a row was written, and the changes made
+      // by cascades are replicated like any others.
       enableForeignKeyConstraints: false,
       enableDoubleQuotedStringLiterals: true,
       defensive: false,
@@ -40,7 +45,7 @@ export class AppFile implements Disposable {
     });
   }
 
-  /** A prepared statement, kept until `reloadSchema`. */
+  /** Returns a prepared statement for `sql`. It is cached until `reloadSchema` is called. */
   prepare(sql: string): StatementSync {
     let statement = this.#statements.get(sql);
     if (statement === undefined) {
@@ -63,7 +68,7 @@ export class AppFile implements Disposable {
     return this.prepare(sql).all(...values) as Row[];
   }
 
-  /** The first value of the first row; 0 when there is none. */
+  /** Runs a query and returns the first value of its first row, or 0 if there are no rows. */
   number(sql: string, ...values: readonly SQLInputValue[]): number {
     return Number(this.all<[unknown]>(sql, ...values)[0]?.[0] ?? 0);
   }
@@ -103,12 +108,15 @@ export class AppFile implements Disposable {
     } finally {
       const end = performance.now();
       this.writtenAt = end;
-      const restMs = Math.max(0, this.#restUntil - start) + end - start;
-      this.#restUntil = end + Math.min(restMs, REST_MS_MAX);
+      const pauseMs = Math.max(0, this.#pauseUntil - start) + end - start;
+      this.#pauseUntil = end + Math.min(pauseMs, PAUSE_MS_MAX);
     }
   }
 
-  /** Runs `work`. If SQLite rejects a statement, rolls back and returns the error message. */
+  /**
+   * Runs `work` in a savepoint and returns null on success. If SQLite rejects a statement, rolls
+   * back to the savepoint and returns the error message.
+   */
   attempt(work: () => void): string | null {
     this.exec('SAVEPOINT attempt');
     try {
@@ -126,10 +134,13 @@ export class AppFile implements Disposable {
     if (this.#database.isOpen) this.#database.close();
   }
 
-  /** Polls for the write lock. SQLite's busy handler sleeps too long to catch short gaps. */
+  /**
+   * Takes the write lock, retrying every millisecond. SQLite's busy handler is not used, because it
+   * sleeps so long that it would miss the short gaps between the application's transactions.
+   */
   async #lock(): Promise<void> {
-    const restMs = this.#restUntil - performance.now();
-    if (restMs >= REST_MS_MIN) await delay(restMs);
+    const pauseMs = this.#pauseUntil - performance.now();
+    if (pauseMs >= PAUSE_MS_MIN) await delay(pauseMs);
     const deadline = performance.now() + LOCK_WAIT_MS;
     for (;;) {
       try {

@@ -5,13 +5,15 @@ import { reducedTrigger } from './sql-text.ts';
 /**
  * Hides triggers from this connection until it reads the schema again. Needs the write lock.
  *
- * Received rows must not be captured again. Nor may the application's triggers repeat what they did
- * on the node of origin, because those changes are replicated too. Only their statements that write
- * to a table outside `shared` remain, such as those that maintain a full-text index. With
- * `captures`, our own triggers remain too.
+ * Rows received from the cluster must not fire the sidecar's capture triggers, or they would be
+ * sent again. They must not fire the application's triggers either: those already ran on the node
+ * that wrote the row, and their changes are replicated too. The exception is trigger statements
+ * that write to a local table (one not in `shared`), such as a full-text index. These stay active.
+ * If `captures` is true, the capture triggers also stay active.
  *
- * node:sqlite cannot switch triggers off. So sqlite_schema is edited, loaded, and rolled back. The
- * edit is never committed, and the application's writes need no check of their origin.
+ * node:sqlite has no option to disable triggers. Instead, this function edits sqlite_schema, makes
+ * SQLite load the edited schema, and rolls the edit back. Other connections never see the edit, so
+ * their triggers keep working.
  */
 export function hideTriggers(
   file: AppFile,

@@ -7,7 +7,7 @@ import { AppFile } from './app-file.ts';
 import { CREATE_TABLES, FILE_VERSION, PREFIX, STATE } from './layout.ts';
 import { quoted } from './sql-text.ts';
 
-/** The first version whose node:sqlite has `defensive` and the other options that are used. */
+/** The oldest Node.js version whose node:sqlite has all the options we use, such as `defensive`. */
 const NODE_MIN = '24.12';
 
 /** The size of SQLite's page cache. A transaction that fits in it is written to disk only once. */
@@ -25,9 +25,11 @@ export function openFile(path: string): AppFile {
       throw new Error(`the sidecar needs Node.js ${NODE_MIN} or newer, not ${process.version}`);
     file = new AppFile(path);
     check(file);
-    // Commits lost in a power failure are sent or received again, so NORMAL is safe.
+    // With NORMAL, a power failure can lose the sidecar's latest commits. That is safe, because the
+    // affected rows are then sent or received again.
     file.exec(`PRAGMA synchronous = NORMAL; PRAGMA cache_size = -${CACHE_KIB}`);
-    // The originating node has run the CHECK constraints, which may need application functions.
+    // Skip CHECK constraints, because they may call functions that only the application defines.
+    // They were already checked on the node where the row was written.
     file.exec('PRAGMA ignore_check_constraints = ON');
     return file;
   } catch (cause) {
@@ -51,7 +53,7 @@ export function lockFile(path: string): Disposable {
 /** Adds the sidecar's tables unless they exist. Needs the write lock. */
 export function install(file: AppFile): void {
   if (isInstalled(file)) return;
-  // Marmot itself may have used the file before.
+  // If Marmot replicated this file before, remove its tables and triggers. They use our names.
   uninstall(file);
   file.exec(CREATE_TABLES);
 }
@@ -79,7 +81,7 @@ export async function cleanUp(path: string): Promise<void> {
   }
 }
 
-/** Opens a file in any journal mode. @throws {QuorliteError} `configuration` when there is none */
+/** Opens an existing file without requiring WAL mode. Throws `configuration` if it is missing. */
 export function openExisting(path: string): AppFile {
   if (existsSync(path)) return new AppFile(path);
   throw new QuorliteError('configuration', `Cannot open ${path}: there is no such file`);
@@ -103,5 +105,8 @@ function check(file: AppFile): void {
   if (pragma('encoding') !== 'UTF-8')
     throw new Error('its text encoding is UTF-16. Dump it, and load the dump into a new file');
   if (isInstalled(file) && file.get('version') > FILE_VERSION)
-    throw new QuorliteError('wrong-version', 'a newer quorlite has used it. Upgrade quorlite');
+    throw new QuorliteError(
+      'wrong-version',
+      'it was used by a newer version of quorlite. Upgrade quorlite',
+    );
 }

@@ -1,30 +1,36 @@
 // What the sidecar adds to the application's file: see docs/formats.md.
 
-/** Names of all our tables, views and triggers begin with Marmot's prefix. */
+/** The name prefix of the sidecar's tables, views and triggers. Marmot uses the same prefix. */
 export const PREFIX = '__marmot__';
 
 /** The format version of the sidecar's tables. A file with a higher version is rejected. */
 export const FILE_VERSION = 1;
 
-/** The change log. Triggers write it; it has as many columns `val_1`, … as the widest table. */
+/**
+ * The change log table, in which triggers record the application's writes. Row values go in the
+ * columns `val_1`, `val_2`, and so on. There are enough of these for the widest replicated table.
+ */
 export const LOG = '__marmot___change_log_global';
 
 /** A key-value table. `FileState` lists the keys. */
 export const STATE = '__marmot__state';
 
-/** One row for each object of the application's schema. Its `slot` is its number in this file. */
+/**
+ * The table with one row for each table, index, view or trigger of the application. The `slot`
+ * column is the object's local id, which is valid only in this file.
+ */
 export const OBJECTS = '__marmot__objects';
 
-/** The version of every row, also of deleted ones. */
+/** The table that stores the version of every replicated row, including deleted rows. */
 export const VERSIONS = '__marmot__versions';
 
-/** Rows that the cluster has not acknowledged, in batches. */
+/** The table that holds batches of outgoing rows until the cluster acknowledges them. */
 export const OUTBOX = '__marmot__outbox';
 
-/** Received rows that violate a constraint for now. */
+/** The table of received rows that violated a constraint and will be retried later. */
 export const WAITING = '__marmot__waiting';
 
-/** Rows that could not be kept or replicated, saved for manual review. */
+/** The table of rows that lost a conflict or could not be replicated, kept for manual review. */
 export const CONFLICTS = '__marmot__conflicts';
 
 /**
@@ -56,7 +62,7 @@ export interface FileState {
   readonly shards: readonly string[];
   /** The applied index of each shard; 0 or missing if the shard has not been read yet. */
   readonly applied: readonly number[];
-  /** The cluster ids of the tables for which this file may have missed rows. */
+  /** The cluster-wide ids of the tables that must be copied because this file may lack rows. */
   readonly incomplete: readonly number[];
   /** Pending requests from `quorlite sidecar-resume`, by slot. */
   readonly resume: Readonly<Record<number, Keep>>;
@@ -72,7 +78,10 @@ export const INITIAL_STATE: FileState = {
   resume: {},
 };
 
-/** Marmot's name for the change log of one table. Here it is a view of `LOG`. */
+/**
+ * Returns the name that Marmot gives to a table's change log. The sidecar has one log for all
+ * tables, and creates a view with this name for compatibility.
+ */
 export function logNameOf(table: string): string {
   return `${PREFIX}${table}_change_log`;
 }

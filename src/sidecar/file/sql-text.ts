@@ -1,9 +1,10 @@
-// Reads the statements in sqlite_schema. SQLite has accepted them, so they are well-formed.
+// Helpers that parse the SQL text in sqlite_schema. They assume valid syntax, because SQLite has
+// already accepted these statements.
 
 import { foldName } from '../../base/text.ts';
 import { type Token, tokensIn } from '../../sql/names.ts';
 
-/** A name in double quotes. */
+/** Quotes an identifier for use in SQL. */
 export function quoted(name: string): string {
   return `"${name.replaceAll('"', '""')}"`;
 }
@@ -24,7 +25,7 @@ export function isSameSql(left: string | null, right: string | null): boolean {
   return words(left) === words(right);
 }
 
-/** The items of the first list in parentheses, and the tokens after it. */
+/** Splits the first parenthesized list in `sql` at its commas. Also returns the tokens after it. */
 export function listIn(sql: string): {
   readonly items: readonly (readonly Token[])[];
   readonly rest: readonly Token[];
@@ -48,7 +49,10 @@ export function textBetween(sql: string, tokens: readonly Token[]): string {
   return sql.slice(tokens[0]?.start ?? 0, tokens.at(-1)?.end ?? 0);
 }
 
-/** Reduces a trigger to its writes to tables that `keeps` accepts; null if none remain. */
+/**
+ * Rewrites a CREATE TRIGGER statement so that its body has only the statements that write to a
+ * table for which `keeps` returns true. Returns null if no statement remains.
+ */
 export function reducedTrigger(sql: string, keeps: (table: string) => boolean): string | null {
   const tokens = tokensIn(sql);
   // BEGIN can also be an identifier, so check that a statement follows it.

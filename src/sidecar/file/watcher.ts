@@ -5,7 +5,10 @@ import type { AppFile } from './app-file.ts';
 /** The maximum polling interval. The file is polled because notifications can be lost. */
 const POLL_MS_MAX = 1000;
 
-/** Idle time before notifications are enabled. For a busy file, polling is cheaper. */
+/**
+ * How long the file must be idle before file system notifications are enabled. While the file
+ * changes often, polling is cheaper than handling a notification for every write.
+ */
 const WATCH_AFTER_MS = 8;
 
 /** Detects commits by other connections. */
@@ -25,7 +28,7 @@ export class FileWatcher implements Disposable {
     this.#poll();
   }
 
-  /** The path no longer names the file that is open. */
+  /** Whether the file was deleted or replaced by another file since it was opened. */
   get isReplaced(): boolean {
     return statSync(this.#file.path, { bigint: true, throwIfNoEntry: false })?.ino !== this.#inode;
   }
@@ -36,7 +39,10 @@ export class FileWatcher implements Disposable {
     this.#watcher = null;
   }
 
-  /** A notification comes before the commit is visible, so it starts a series of polls. */
+  /**
+   * Checks for a new commit and schedules the next check. One check per file system notification
+   * would not be enough, because the notification arrives before the commit is visible.
+   */
   #poll(): void {
     try {
       if (performance.now() - this.#activeAt >= WATCH_AFTER_MS) this.#watcher ??= this.#watch();
@@ -51,7 +57,7 @@ export class FileWatcher implements Disposable {
         this.#onCommit();
       }
     } catch {
-      // The next step of the replicator gets the same error, and reports it.
+      // Ignore the error here. The replicator's next access to the file fails too and reports it.
     }
     const delayMs = Math.min(POLL_MS_MAX, Math.ceil(performance.now() - this.#activeAt));
     this.#timer = setTimeout(() => this.#poll(), delayMs);

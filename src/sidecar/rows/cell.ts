@@ -15,18 +15,21 @@ import { TAG } from '../../result/typed-layout.ts';
  */
 export type Cell = Value;
 
-/** SQL that returns the value of `expression` as a cell. */
+/** Wraps a SQL expression so that it yields a `Cell`, which means that text is hex-encoded. */
 export function cellColumn(expression: string): string {
   return `iif(typeof(${expression}) = 'text', hex(${expression}), ${expression})`;
 }
 
-/** SQL for the value of a cell that is bound to parameter `at`, counted from 0. */
+/**
+ * Returns SQL that converts a bound `Cell` back to its value, by decoding hex-encoded text. `at` is
+ * the zero-based position of the parameter.
+ */
 export function cellParameter(at: number): string {
   const name = `?${at + 1}`;
   return `iif(typeof(${name}) = 'text', CAST(unhex(${name}) AS TEXT), ${name})`;
 }
 
-/** Writes a cell as a value of result/typed-layout.ts. */
+/** Writes a cell in the tagged binary format that result/typed-layout.ts defines. */
 export function writeCell(writer: ByteWriter, cell: Cell): ByteWriter {
   if (cell === null) return writer.u8(TAG.null);
   switch (typeof cell) {
@@ -74,7 +77,7 @@ export function valueOf(cell: Cell): Value {
   return typeof cell === 'string' ? Buffer.from(cell, 'hex').toString() : cell;
 }
 
-/** An encoded cell in hexadecimal. */
+/** Encodes a cell with `writeCell` and returns the bytes as a hexadecimal string. */
 export function cellToHex(cell: Cell): string {
   return toHex(writeCell(new ByteWriter(), cell).view());
 }

@@ -15,16 +15,17 @@ export interface Logged {
 }
 
 /**
- * Takes entries from the change log, oldest first. Those of stopped tables stay in it.
+ * Takes entries from the change log, oldest first. Entries of tables whose replication is stopped
+ * are left in the log.
  *
- * A trigger cannot know where a transaction ends. But a reader sees only whole transactions, so the
- * last id that it sees is always such an end.
+ * The log does not mark where transactions end, because triggers cannot see commits. However, a
+ * reader sees only committed transactions, so the highest id it sees is always the end of one.
  */
 export class ChangeLog {
   readonly #file: AppFile;
-  /** Ids at which a transaction ends, ascending. */
+  /** The ids of log entries that are known to be the last of a transaction, in ascending order. */
   #ends: number[] = [];
-  /** All entries up to this id belong to tables whose replication is stopped. */
+  /** Reading continues after this id. Entries that remain before it belong to stopped tables. */
   #after = 0;
   #sizes = '0';
 
@@ -43,7 +44,7 @@ export class ChangeLog {
   /** Records the current end of the log and returns whether entries are pending. Needs no lock. */
   observe(): boolean {
     const last = this.#file.number(`SELECT max(id) FROM ${LOG}`);
-    // One transaction boundary per batch is enough.
+    // Keep the list short by remembering only about one transaction boundary per batch of rows.
     if (last - (this.#ends.at(-2) ?? -Infinity) < BATCH.rows) this.#ends.pop();
     if (last > (this.#ends.at(-1) ?? this.#after)) this.#ends.push(last);
     return last > this.#after;

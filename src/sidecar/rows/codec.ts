@@ -8,9 +8,10 @@ import { type Key, malformedRow } from './row.ts';
 const writer = new ByteWriter(4096);
 
 /**
- * Converts rows of one revision of a table. An encoded row is a list of pairs: a varint id of a
- * column, and a cell. A column with its `absent` value is left out. So adding or renaming a column
- * changes no encoded row, and rows of any revision can be decoded.
+ * Encodes and decodes the rows of one revision of a table. An encoded row is a list of (column id,
+ * value) pairs. A column is omitted if it holds its `absent` value, which is the default it had
+ * when it was added. Adding or renaming a column therefore does not change any encoded row, and
+ * rows written under any revision can be decoded.
  */
 export class RowCodec {
   /** The value of each column when an encoded row omits it. */
@@ -50,7 +51,8 @@ export class RowCodec {
   }
 
   /**
-   * Returns the normalized primary key, so that keys equal in SQLite match; null if it has NULL.
+   * Returns a row's primary key, normalized so that keys which SQLite considers equal (such as 'a'
+   * and 'A' under NOCASE) are identical. Returns null if a key column is NULL.
    */
   keyOf(cells: readonly Cell[]): Key | null {
     writer.reset();
@@ -63,7 +65,7 @@ export class RowCodec {
     return Buffer.from(writer.view());
   }
 
-  /** Values that find the row with this key, in the order of the primary key. */
+  /** Decodes a key into the values of the primary key columns, in key order. */
   cellsOf(key: Key): readonly Cell[] {
     if (typeof key === 'bigint') return [key];
     const reader = new ByteReader(key);

@@ -13,7 +13,7 @@ import { compareVersions, nextTime, UNKNOWN_TIME, type Version } from './version
 /** Maximum size of a replicated row, which must fit in one request to the cluster. */
 const ROW_MIB_MAX = 15;
 
-/** Maximum number of rows resolved per transaction. Each takes several statements. */
+/** Maximum number of conflicting rows resolved per transaction. Each takes several statements. */
 const RESOLVED_ROWS_MAX = 500;
 
 const NO_VERSION: Version = { time: 0n, hash: 0 };
@@ -22,7 +22,7 @@ const NO_VERSION: Version = { time: 0n, hash: 0 };
 export class Merge {
   /** The highest row timestamp that this file has seen. */
   clock: bigint;
-  /** New versions, for the outbox. */
+  /** The row versions created in this transaction. The caller adds them to the outbox. */
   readonly outgoing: Row[] = [];
   readonly #file: AppFile;
   readonly #revisions: readonly Revision[];
@@ -67,12 +67,16 @@ export class Merge {
     if (own !== null) table.report(own, 'replaced: the cluster has another row with this key');
     const complete = this.#completed(table, row);
     if (store(table, complete)) return;
-    // Delete the old row, because another row may need its unique values.
+    // The new version violates a constraint and is retried later. Delete the outdated version now,
+    // because its values in UNIQUE columns could block other incoming rows.
     table.delete(row.key);
     this.#refused.push([table, complete]);
   }
 
-  /** Tries refused rows again. Those that still violate a constraint wait for `resolve`. */
+  /**
+   * Retries the received rows that violated a constraint. Rows that fail again are stored in the
+   * `WAITING` table, from which `resolve` takes them later.
+   */
   finish(): void {
     for (const [table, row] of this.#refused) {
       if (!isCurrent(table, row) || store(table, row)) continue;
@@ -81,7 +85,7 @@ export class Merge {
     }
   }
 
-  /** Resolves a batch of the rows that were deferred until the file caught up. */
+  /** Applies or discards a batch of the rows that were set aside for violating a constraint. */
   resolve(tables: ReadonlyMap<number, Table>): void {
     const file = this.#file;
     const sql = `DELETE FROM ${WAITING} WHERE rowid IN
@@ -120,8 +124,9 @@ export class Merge {
       this.#remove(table, row, cells);
     } catch (error) {
       if (!isRefusal(error)) throw error;
-      // Mark the row as deleted in this file only: the node that changed the schema may still send
-      // a valid version of it.
+      // The row violates a constraint other than UNIQUE, probably after a schema change. Mark it as
+      // deleted in this file only, because the node that changed the schema may still send a valid
+      // version of the row.
       const sql = `UPDATE ${VERSIONS} SET deleted = 1 WHERE slot = ? AND key = ?`;
       this.#file.run(sql, table.tracked.slot, row.key);
       table.report(cells, `refused: ${messageOf(error)}`);
@@ -139,7 +144,10 @@ export class Merge {
     this.publish(table, { ...table.rowOf(key, null, time), hash: hash + 1 });
   }
 
-  /** Completes a row written under an older schema with the local values of the newer columns. */
+  /**
+   * If a received row was written before some columns were added, fills in those columns from the
+   * local copy of the row.
+   */
   #completed(table: Table, row: Row): Row {
     const { revision, codec } = table;
     if (row.data === null || row.revision >= revision.number) return row;
@@ -171,7 +179,10 @@ function isCurrent(table: Table, row: Row): boolean {
   return compareVersions(table.version(row.key) ?? NO_VERSION, row) === 0;
 }
 
-/** Returns the local row that predates replication, if the received row conflicts with it. */
+/**
+ * Returns the local row with the same key as a received row, if their values differ and one of them
+ * was written before replication began. Otherwise returns null.
+ */
 function ownRow(table: Table, { key, time, data }: Row): readonly Cell[] | null {
   const cells = table.read(key);
   if (cells === null || (time !== UNKNOWN_TIME && table.version(key) !== null)) return null;

@@ -8,14 +8,14 @@ import { readRows, type Row, writeRow } from './row.ts';
 /** The size limits of a batch. Processing one takes a few tens of milliseconds. */
 export const BATCH = { rows: 5000, bytes: 2_097_152 } as const;
 
-/** A transaction with more bytes is sent in parts: nodes hold all of it in memory. */
+/** A transaction larger than this is sent in parts, because nodes must hold each part in memory. */
 const TRANSACTION_BYTES_MAX = 67_108_864;
 
 /** Smaller batches are not worth compressing. */
 const COMPRESSED_BYTES_MIN = 2048;
 const ZSTD = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
 
-/** Rows in the order in which they were written. */
+/** A batch of outgoing rows, in the order in which they were written. */
 export interface Batch {
   readonly rows: readonly Row[];
   /** Identifies the sending sidecar, so that it can skip its own rows when it receives them. */
@@ -26,12 +26,12 @@ export interface Batch {
   readonly isEnd: boolean;
 }
 
-/** Batches that the cluster commits together. */
+/** A group of batches that is sent to the cluster as one transaction. */
 export interface Unit {
   readonly ids: readonly number[];
   readonly sender: number;
   readonly count: number;
-  /** The unit was cut at a size limit, possibly in the middle of a transaction. */
+  /** Whether the group was cut off at a size limit, possibly inside an application transaction. */
   readonly isCut: boolean;
 }
 
@@ -66,7 +66,11 @@ export class Outbox {
     this.#file.run(`UPDATE ${OUTBOX} SET is_end = 1 WHERE id = (SELECT max(id) FROM ${OUTBOX})`);
   }
 
-  /** Returns about one batch of whole transactions, or one larger one; null if none is complete. */
+  /**
+   * Selects the batches to send next: as many complete transactions as fit within the `BATCH`
+   * limits, but at least one. A transaction with more than `rowsMax` rows is split. Returns null if
+   * nothing is ready to send.
+   */
   next(rowsMax: number): Unit | null {
     const sql = `SELECT id, sender, count, size, is_end FROM ${OUTBOX} WHERE id > ?`;
     const ids: number[] = [];
@@ -84,7 +88,7 @@ export class Outbox {
     return whole === null ? null : { ...whole, ids: ids.slice(0, whole.length) };
   }
 
-  /** The rows of a unit; batches are read as they are needed. */
+  /** Yields the rows of the given batches, reading one batch at a time from the file. */
   *rowsOf({ ids }: Unit): Generator<Row> {
     const sql = `SELECT size, rows FROM ${OUTBOX} WHERE id = ?`;
     for (const id of ids)
@@ -92,7 +96,7 @@ export class Outbox {
         yield* readRows(bytes.length < size ? zstdDecompressSync(bytes) : bytes);
   }
 
-  /** Records that the cluster has committed a unit. */
+  /** Records that the cluster has committed the given batches. */
   acknowledge({ ids }: Unit): void {
     this.#acknowledged = ids.at(-1) ?? this.#acknowledged;
   }

@@ -6,10 +6,11 @@ import type { Version } from './version.ts';
 /** A primary key: a bigint for a single integer, otherwise the encoded cells. */
 export type Key = bigint | Uint8Array;
 
-/** One version of one row, as it travels between files. */
+/** One version of one row, in the form in which sidecars exchange it. */
 export interface Row extends Version {
-  /** The id of its table, and the revision of the table in which it was written. */
+  /** The cluster-wide id of the row's table. */
   readonly object: number;
+  /** The number of the table's schema revision under which the row was written. */
   readonly revision: number;
   readonly key: Key;
   /** The values, encoded by `RowCodec.encode`; null if the row is deleted. */

@@ -1,5 +1,5 @@
-// Finds changes that no trigger has logged, by comparing rows with the hashes of their versions:
-// rows from before the sidecar, and rows that a migration wrote.
+// Finds changes that no trigger has logged, such as rows written before the sidecar was installed
+// or during a migration. Each row is hashed and compared with the hash stored for its last version.
 
 import type { AppFile } from '../file/app-file.ts';
 import { VERSIONS, WAITING } from '../file/layout.ts';
@@ -10,7 +10,10 @@ import { type Key, type Row, sizeOf } from './row.ts';
 import type { Table } from './table.ts';
 import { UNKNOWN_TIME } from './version.ts';
 
-/** The progress of a scan. Deletions come first, since other rows may reuse their unique values. */
+/**
+ * The progress of a table scan. A scan looks for deleted rows first, so that other nodes free their
+ * UNIQUE values before they receive rows that reuse those values.
+ */
 export interface ScanPosition {
   readonly phase: 'deleted' | 'present';
   readonly after: Key | null;
@@ -29,7 +32,7 @@ export interface Scanned {
   readonly next: ScanPosition | null;
 }
 
-/** Reads the next batch of a table. It needs no lock. */
+/** Scans the next batch of a table's rows for unlogged changes. Does not need the write lock. */
 export function scan(file: AppFile, table: Table, { phase, after }: ScanPosition): Scanned {
   const { slot, needsResend } = table.tracked;
   if (phase === 'deleted') {

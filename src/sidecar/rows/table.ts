@@ -52,7 +52,10 @@ export class Table {
     return { object, revision, key, time, hash: data === null ? 0 : hashOf(data), data };
   }
 
-  /** Entries of the change log: the cells of a row, then id, whether it was deleted, and time. */
+  /**
+   * Returns this table's change log entries in a range of ids. Each entry is an array of the row's
+   * cells, followed by the entry id, a deletion flag and the time of the write.
+   */
   logged({ after, through }: { readonly after: number; readonly through: number }): Cell[][] {
     return this.#file.all(this.#sql.logged, this.tracked.slot, after, through);
   }
@@ -61,7 +64,7 @@ export class Table {
     return this.#file.all<Cell[]>(this.#sql.read, ...this.codec.cellsOf(key))[0] ?? null;
   }
 
-  /** The rows after a key, or from the first one on, in the order of the primary key. */
+  /** Iterates over the rows after `key` in primary key order, or over all rows if `key` is null. */
   rowsAfter(key: Key | null): Iterable<Cell[]> {
     const statement = this.#file.prepare(key === null ? this.#sql.all : this.#sql.after);
     return statement.iterate(...(key === null ? [] : this.codec.cellsOf(key))) as Iterable<never>;
@@ -69,7 +72,7 @@ export class Table {
 
   /** Inserts or updates a row. Throws when it violates a constraint. */
   put(cells: readonly Cell[]): void {
-    // Unlike `run`, `get` builds no object with the number of changes.
+    // `get` is faster than `run` here, because `run` allocates a result object for every call.
     this.#file.prepare(this.#sql.put).get(...cells);
   }
 
@@ -97,7 +100,7 @@ export class Table {
     );
   }
 
-  /** Keeps a row in the table of conflicts, as JSON. */
+  /** Saves a row as JSON in the conflicts table, for the operator to review. */
   report(cells: readonly Cell[], reason: string): void {
     const fields = this.revision.columns.map(
       ({ name }, at) =>
@@ -117,11 +120,13 @@ function statementsOf(file: AppFile, { name, columns, sql }: Revision) {
   const order = key.map((one) => `${quoted(one.name)} COLLATE ${quoted(one.collation)}`).join();
   const keyNames = key.map((one) => quoted(one.name));
   const bound = key.map((one, at) => `${cellParameter(at)} COLLATE ${quoted(one.collation)}`);
-  // OR ABORT also overrides the statements of triggers, so it is used only where it is needed.
+  // OR ABORT overrides the table's own ON CONFLICT clauses. Use it only if the table may have such
+  // a clause, because it also overrides the conflict handling of statements in triggers.
   const policy = /\bconflict\b/i.test(sql ?? '') ? 'OR ABORT' : '';
   const insert = `INSERT ${policy} INTO ${table} AS target (${names.join()})
     VALUES (${names.map((_, at) => cellParameter(at)).join()})`;
-  // Update key columns too, except a rowid: a case-insensitive key may change from 'a' to 'A'.
+  // Update the key columns too, because a case-insensitive key may change from 'a' to 'A'. A rowid
+  // key is an integer, so it does not need this.
   const isRowid = names.length > 1 && hasRowidKey(file, name);
   const assigned = names.filter((one) => !isRowid || one !== keyNames[0]);
   return {

@@ -1,12 +1,14 @@
 /**
- * Of two versions of a row the one with the later time wins; at equal times the larger hash does.
- * Every file and every shard keeps the winner, so order and repetition do not matter.
+ * The version of a row. The version with the later time wins, and the larger hash breaks a tie.
+ * Every file and shard keeps only the winner, so versions may arrive in any order or more than
+ * once.
  */
 export interface Version {
   /**
    * A hybrid logical timestamp: milliseconds since 1970, a 10-bit write counter, and a 10-bit
-   * correction counter. A correction wins over the version that it corrects, but not over a later
-   * write.
+   * correction counter. The sidecar increments the correction counter when it amends a row itself,
+   * for example after a scan. The amended row then wins over the original, but not over a later
+   * write by the application.
    */
   readonly time: bigint;
   /** The 47-bit hash of the encoded row; 0 for a deleted row. */
@@ -19,7 +21,10 @@ export const UNKNOWN_TIME = 1n;
 /** The SQL condition with which an upsert keeps the newer of two row versions. */
 export const IS_NEWER = '(excluded.time, excluded.hash) > (time, hash)';
 
-/** The time of a write at `calendarMs` on a node that has seen all times up to `clock`. */
+/**
+ * Returns the timestamp for a write made at the wall-clock time `calendarMs`. The result is always
+ * greater than `clock`, the highest timestamp that this node has seen.
+ */
 export function nextTime(clock: bigint, calendarMs: number): bigint {
   const physical = BigInt(calendarMs) << 20n;
   return physical > clock ? physical : (clock | 1023n) + 1n;

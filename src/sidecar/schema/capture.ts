@@ -10,9 +10,9 @@ import { forget, loadTracked, saveTracked, track, type Tracked } from './tracked
 import { captureSql, dropCapture, matchesKey, presentColumns, presentTables } from './triggers.ts';
 
 /**
- * Brings the tracked objects, the triggers and the change log up to date with the schema of the
- * file. It needs the write lock, but no cluster. Returns the slots of tables that got new triggers:
- * the old ones may have missed changes.
+ * Updates the tracked objects, the capture triggers and the change log to match the file's current
+ * schema. Needs the write lock, but works without the cluster. Returns the slots of the tables that
+ * got new triggers. These need a scan, because the old triggers may have missed changes.
  */
 export function followSchema(file: AppFile, patterns: TablePatterns): readonly number[] {
   for (const one of loadTracked(file).filter(({ object }) => !isIncluded(object, patterns))) {
@@ -51,7 +51,8 @@ function pairUp(file: AppFile, objects: readonly SchemaObject[]): [Tracked, Sche
     if (id !== idOf(one.object)) renamed.set(one, id);
   }
   const free = new Map(objects.map((object) => [idOf(object), object]));
-  // Renamed tables come second: a table that takes the name of a dropped one is its new version.
+  // Match renamed tables after the others. A migration often drops a table and renames a copy to
+  // the same name, and that copy must be matched with the dropped table.
   const rank = (one: Tracked): number => (isAwaited(one) ? 2 : Number(renamed.has(one)));
   const pairs = all
     .sort((a, b) => rank(a) - rank(b))
@@ -66,12 +67,12 @@ function pairUp(file: AppFile, objects: readonly SchemaObject[]): [Tracked, Sche
 }
 
 /**
- * Returns a function that computes a table's digest, which changes when the capture triggers must
- * be recreated. That includes a new application trigger: the newest trigger fires first, and ours
- * must log a row before another trigger changes it.
+ * Returns a function that computes a digest of a table's schema. The digest changes whenever the
+ * capture triggers must be recreated. This includes when the application adds a trigger: SQLite
+ * fires the newest trigger first, and ours must log a row before another trigger changes it.
  */
 function readDigests(file: AppFile): (table: SchemaObject) => string {
-  // One query for all tables, because sqlite_schema has no index.
+  // Read all tables in one query. sqlite_schema has no index, so each lookup would be a full scan.
   const select = `SELECT tbl_name, sql FROM sqlite_schema WHERE sql NOT LIKE 'CREATE INDEX%'
     ORDER BY type, iif(type = 'trigger', rowid, name)`;
   const tables = Map.groupBy(file.all<[string, string]>(select), ([table]) => foldName(table));
@@ -81,7 +82,10 @@ function readDigests(file: AppFile): (table: SchemaObject) => string {
   };
 }
 
-/** Creates a table's capture triggers. `names` are the current names of its previous columns. */
+/**
+ * Creates a table's capture triggers. `names` lists the columns that the previous triggers
+ * captured, under their current names (the application may have renamed them).
+ */
 function capture(file: AppFile, one: Tracked, names: readonly string[]): void {
   const { slot, columns: old } = one;
   const { name } = one.object;
@@ -100,7 +104,7 @@ function capture(file: AppFile, one: Tracked, names: readonly string[]): void {
     keyColumns(old).length === keyColumns(columns).length &&
     columns.every(({ keyPlace }, at) => keyPlace === (old[sources[at] ?? -1]?.keyPlace ?? 0));
   if (!isSameKey) file.run(`DELETE FROM ${LOG} WHERE slot = ?`, slot);
-  // SQLite refuses when the table needs a collation or function that only the application has.
+  // This fails if the table uses a collation or function that only the application defines.
   const refusal = file.attempt(() => {
     if (keyColumns(columns).length === 0) return;
     widenLog(file, columns.length);
@@ -117,7 +121,10 @@ function widenLog(file: AppFile, width: number): void {
     file.exec(`ALTER TABLE ${LOG} ADD COLUMN val_${at}`);
 }
 
-/** Converts logged rows to the new columns. Values that were not logged are read from the table. */
+/**
+ * Rewrites a table's change log entries after its columns have changed. The values of new columns
+ * were not logged, so they are read from the table.
+ */
 function rewriteLog(file: AppFile, { slot, object, columns }: Tracked, sources: number[]): void {
   const logged = (at: number): string => `${PREFIX}.val_${(sources[at] ?? 0) + 1}`;
   const isRow = matchesKey(keyColumns(columns), (column) => logged(columns.indexOf(column)));

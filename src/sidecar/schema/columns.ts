@@ -1,13 +1,13 @@
 import type { AppFile } from '../file/app-file.ts';
 
-/** A column that is not generated. */
+/** Describes a table column. Generated columns are not replicated and are never listed. */
 export interface Column {
   readonly name: string;
   /** The position in the primary key, starting at 1; 0 if the column is not in the key. */
   readonly keyPlace: number;
   /** The column's collation in the primary key, in upper case. */
   readonly collation: string;
-  /** How SQLite converts its values. INTEGER and NUMERIC convert in the same way. */
+  /** The column's type affinity. INTEGER counts as `numeric`, since both store values alike. */
   readonly affinity: 'numeric' | 'real' | 'text' | 'none';
 }
 
@@ -25,7 +25,7 @@ export function readColumns(file: AppFile, table: string): readonly Column[] {
     });
 }
 
-/** The columns of the primary key, in its order. */
+/** Returns the primary key columns, in the order in which they appear in the key. */
 export function keyColumns<T extends Column>(columns: readonly T[]): readonly T[] {
   return columns.filter(({ keyPlace }) => keyPlace > 0).sort((a, b) => a.keyPlace - b.keyPlace);
 }
@@ -37,7 +37,10 @@ export function hasRowidKey(file: AppFile, table: string): boolean {
   return file.number(sql, table) === 1;
 }
 
-/** https://www.sqlite.org/datatype3.html#determination_of_column_affinity */
+/**
+ * Returns the affinity of a declared column type, following
+ * https://www.sqlite.org/datatype3.html#determination_of_column_affinity
+ */
 function affinityOf(type: string): Column['affinity'] {
   if (/int/i.test(type)) return 'numeric';
   if (/char|clob|text/i.test(type)) return 'text';

@@ -20,13 +20,14 @@ export interface Match {
   readonly history: readonly Revision[];
   /** The revisions that the file has not applied yet. */
   readonly newer: readonly Revision[];
-  /** The application has changed the object since the file and the cluster last agreed. */
+  /** Whether the application has changed the object since it last matched the cluster. */
   readonly isChanged: boolean;
 }
 
 /**
- * Pairs the objects of the file with those of the cluster, and notes where both have made the same
- * change. An object that only the cluster has is tracked as a missing one. Needs the write lock.
+ * Pairs each schema object in the file with its revisions in the cluster. If both sides have made
+ * the same change, records that they agree. An object that exists only in the cluster is tracked
+ * with `sql: null`, meaning that the file lacks it. Needs the write lock.
  */
 export function match(
   file: AppFile,
@@ -68,7 +69,10 @@ export function match(
   return matches;
 }
 
-/** Records that an object matches `revision`. Columns are matched on the field that `by` names. */
+/**
+ * Records that an object matches `revision`, and copies the revision's column ids to it. `by`
+ * selects whether columns are looked up by their current name or by their name when proposed.
+ */
 export function bind(tracked: Tracked, revision: Revision, by: 'name' | 'proposedAs'): void {
   const ids = new Map(revision.columns.map(({ name, id }) => [foldName(name), id]));
   tracked.columns = tracked.columns.map((column) => {
@@ -89,8 +93,9 @@ export function unbind(tracked: Tracked): Tracked {
 }
 
 /**
- * Returns the revision that dropped this index or trigger in the cluster, if its table still
- * exists. An old copy of the file must not re-create it: a unique index would delete valid rows.
+ * Finds a past revision of an index or trigger that the cluster has since dropped, provided that
+ * its table still exists. This keeps an old copy of the file from proposing the object as new.
+ * Bringing back a dropped unique index would cause valid rows to be deleted as duplicates.
  */
 function droppedAs({ object }: Tracked, revisions: readonly Revision[]): Revision | undefined {
   if (object.kind !== 'index' && object.kind !== 'trigger') return undefined;
@@ -113,7 +118,8 @@ function compare(file: AppFile, tracked: Tracked, history: readonly Revision[]):
     const base = history.find(({ number }) => number === tracked.revision);
     return !isSameSql(tracked.object.sql, base?.sql ?? null);
   };
-  // The application may have filled new columns, and only a scan here can find that.
+  // The application changed this table and may have filled new columns without the triggers logging
+  // it. Make the next scan check every row.
   if (isChanged()) tracked.scanFrom = 0;
   const accepted = acceptedOf(tracked, newer());
   if (accepted !== undefined) bind(tracked, accepted, 'proposedAs');

@@ -1,4 +1,4 @@
-// Changes objects of the file to the definitions that the cluster has.
+// Migrates the schema objects in the application's file to the cluster's definitions.
 
 import { foldName } from '../../base/text.ts';
 import type { AppFile } from '../file/app-file.ts';
@@ -16,12 +16,13 @@ export function create(file: AppFile, { sql }: SchemaObject): void {
 }
 
 /**
- * Fills a new full-text index from its content table; does nothing to other objects. Deleting a row
- * that it lacks would corrupt it: https://www.sqlite.org/fts5.html#external_content_table_pitfalls
+ * Fills a new full-text index from its content table. Does nothing for other objects. If the index
+ * stayed empty, deleting a row that was never indexed would corrupt it. See
+ * https://www.sqlite.org/fts5.html#external_content_table_pitfalls
  */
 export function fillIndex(file: AppFile, { kind, name, sql }: SchemaObject): void {
   if (kind !== 'virtual' || !/\busing\W+fts[45]\b/i.test(sql ?? '')) return;
-  // SQLite refuses when the index has no content.
+  // A contentless index cannot be rebuilt, so ignore a failure.
   file.attempt(() => file.exec(`INSERT INTO ${quoted(name)} (${quoted(name)}) VALUES ('rebuild')`));
 }
 
@@ -70,7 +71,7 @@ export function rebuild(file: AppFile, target: Revision, policy: 'ABORT' | 'IGNO
   const hasRowid = (): boolean =>
     file.number('SELECT wr FROM pragma_table_list(?)', target.name) === 0;
   const sequence = readSequence(file, target.name);
-  // The plus sign keeps SQLite from converting values.
+  // The unary plus removes the column's type affinity, so SQLite copies the values unconverted.
   const copied = kept.map(({ name }, at) => `, +${quoted(name)} AS c${at}`).join('');
   const rowid = hasRowid() ? '_rowid_' : 'NULL';
   file.exec(`CREATE TEMP TABLE ${PREFIX}old AS SELECT ${rowid} AS id ${copied} FROM ${table}`);
@@ -78,7 +79,7 @@ export function rebuild(file: AppFile, target: Revision, policy: 'ABORT' | 'IGNO
   create(file, target);
   const names = [...kept, ...added].map(({ name }) => quoted(name));
   const values = [...kept.map((_, at) => `c${at}`), ...added.map((_, at) => cellParameter(at))];
-  // A full-text index may refer to the rowids.
+  // Preserve the rowids, because a full-text index may refer to them.
   if (hasRowid() && !hasRowidKey(file, target.name)) {
     names.push('_rowid_');
     values.push('id');

@@ -6,11 +6,11 @@ import { quoted } from '../file/sql-text.ts';
 /** The kinds of schema objects, in creation order. `pragma` stands for PRAGMA user_version. */
 export const KINDS = ['table', 'virtual', 'view', 'index', 'trigger', 'pragma'] as const;
 
-/** A part of the application's schema. */
+/** A table, view, index or trigger of the application, or its `user_version` setting. */
 export interface SchemaObject {
   readonly kind: (typeof KINDS)[number];
   readonly name: string;
-  /** The table of an index or trigger; for other kinds, `name`. */
+  /** The table that an index or trigger belongs to. For other objects, this equals `name`. */
   readonly table: string;
   /** The statement that creates the object; null if the object was dropped. */
   readonly sql: string | null;
@@ -23,7 +23,7 @@ export interface TablePatterns {
   readonly exclude: readonly string[];
 }
 
-/** Whether an object is replicated. Indexes and triggers go with their table. */
+/** Whether an object is replicated. An index or trigger is replicated if its table is. */
 export function isIncluded({ table }: SchemaObject, { include, exclude }: TablePatterns): boolean {
   const matches = (pattern: string): boolean => {
     const literal = foldName(pattern).replaceAll(/[$()+.[\\\]^{|}]/g, '\\$&');
@@ -43,9 +43,13 @@ export function hasData({ kind }: SchemaObject): boolean {
   return kind === 'table' || kind === 'virtual';
 }
 
-/** The application's objects, without those of SQLite, of virtual tables and of the sidecar. */
+/**
+ * Reads the application's schema objects. Omits SQLite's internal tables, the shadow tables of
+ * virtual tables, and the sidecar's own objects.
+ */
 export function readObjects(file: AppFile): readonly SchemaObject[] {
-  // SQLite cannot recognize the shadow tables of a missing module, so match them by name.
+  // If a virtual table's module is not loaded, SQLite cannot tell which shadow tables belong to it.
+  // The query recognizes those by their name prefix instead.
   const sql = `
     WITH foreign_table AS MATERIALIZED (
       SELECT name || '_' AS prefix FROM sqlite_schema WHERE type = 'table' AND rootpage = 0

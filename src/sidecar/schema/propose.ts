@@ -12,7 +12,10 @@ export interface LocalChange {
   readonly history: readonly Revision[];
 }
 
-/** Creates revisions for local changes, numbered after the cluster's `count` revisions. */
+/**
+ * Creates a revision for each local schema change. The cluster already has `count` revisions, so
+ * the new ones are numbered from `count + 1`.
+ */
 export function propose(file: AppFile, changes: readonly LocalChange[], count: number): Revision[] {
   const proposals: Revision[] = [];
   const next = (): number => count + proposals.length + 1;
@@ -33,7 +36,7 @@ export function propose(file: AppFile, changes: readonly LocalChange[], count: n
   return proposals;
 }
 
-/** Whether other nodes would have to drop their data to follow a change. */
+/** Whether other nodes can apply a schema change only by dropping the table and its rows. */
 export function needsReplacing(file: AppFile, change: LocalChange): boolean {
   const { object } = change.tracked;
   const latest = change.history.at(-1);
@@ -70,7 +73,10 @@ function columnsOf(file: AppFile, { tracked, history }: LocalChange): readonly S
   });
 }
 
-/** Evaluates a column's default. Returns null if that fails; rows then carry the value. */
+/**
+ * Evaluates a column's DEFAULT expression. Returns null if that fails, which is safe because
+ * encoded rows then include the column's value explicitly.
+ */
 function defaultOf(file: AppFile, table: string, column: string): Cell {
   const select = 'SELECT dflt_value FROM pragma_table_info(?) WHERE name = ?';
   const expression = file.all<[string | null]>(select, table, column)[0]?.[0] ?? 'NULL';

@@ -20,11 +20,14 @@ import { forget, loadTracked, markIncomplete, saveTracked, type Tracked } from '
  * One instance makes one comparison, within one write transaction.
  */
 export class Reconciliation {
-  /** Slots of tables that need a scan. */
+  /** The slots of the tables whose capture triggers were recreated. These tables need a scan. */
   readonly recaptured: Set<number> = new Set();
-  /** Slots of tables whose rows are to be taken from the cluster again. */
+  /** The slots of the tables whose rows must be copied from the cluster again. */
   readonly restored: Set<number> = new Set();
-  /** Why revisions could not be applied, by slot. A retry may succeed after rows have changed. */
+  /**
+   * The error for each object (by slot) whose schema change could not be applied to the file. The
+   * cause may be existing rows, so a later retry can succeed.
+   */
   readonly failures: Map<number, string> = new Map();
   readonly #file: AppFile;
   readonly #revisions: readonly Revision[];
@@ -89,14 +92,15 @@ export class Reconciliation {
   #whyStopped(one: Match): string | null {
     const { slot, object } = one.tracked;
     const failure = this.failures.get(slot);
-    if (failure !== undefined) return `the cluster's definition cannot be applied here: ${failure}`;
+    if (failure !== undefined)
+      return `the cluster's definition cannot be applied here (${failure})`;
     if (!one.isChanged)
       return one.tracked.missingRows === 'found'
-        ? 'rows have disappeared from it without a DELETE, for example because it was re-created'
+        ? 'rows have disappeared without a DELETE, for example because the table was re-created'
         : null;
     if (object.sql === null) return hasData(object) ? 'it was dropped in this file' : null;
     const latest = one.history.at(-1);
-    if (one.newer.length > 0) return `its definition differs from the cluster's: ${latest?.sql}`;
+    if (one.newer.length > 0) return `its definition differs from the cluster's (${latest?.sql})`;
     if (!needsReplacing(this.#file, one)) return null;
     return `its ${object.kind === 'table' ? 'primary key' : 'definition'} was changed in this file`;
   }
@@ -133,7 +137,10 @@ export class Reconciliation {
     for (const { slot, target } of steps) if (!this.failures.has(slot)) fillIndex(file, target);
   }
 
-  /** Creates the objects that replace `old` ones, and those that belong to `parents`. */
+  /**
+   * Creates views, indexes and triggers from the cluster's definitions: the new versions of the
+   * objects in `old`, and the missing objects of the tables and views named in `parents`.
+   */
   #createMissing(old: ReadonlyMap<number, SchemaObject>, parents: ReadonlySet<string>): void {
     const file = this.#file;
     const matches = this.#match();
@@ -174,7 +181,8 @@ export class Reconciliation {
     const hasOtherKey = isForced && keyOf(before.columns) !== keyOf(target.columns);
     if (exists && target.sql !== null && target.kind === 'table' && !hasOtherKey) {
       rename(file, before, target);
-      // Read the new column names from the triggers now, because a rebuild drops the triggers.
+      // Record the renames now. They are detected from the SQL of the capture triggers, and
+      // rebuilding the table drops those triggers.
       this.#follow();
       if (isForced) rebuild(file, target, 'IGNORE');
       else reshape(file, target);
@@ -184,7 +192,7 @@ export class Reconciliation {
       create(file, target);
       const { kind, name, table, sql } = target;
       saveTracked(file, { ...this.#tracked(slot), object: { kind, name, table, sql } });
-      // A new table needs no more work: the next comparison finds it equal to the cluster's.
+      // A newly created table is done. The next schema comparison links it to its revision.
       if (before.revision === 0 && !isForced) return;
     }
     this.#follow();

@@ -2,7 +2,7 @@ import { QuorliteError } from '../../base/errors.ts';
 import { type Column, keyColumns } from './columns.ts';
 import { KINDS, type SchemaObject } from './objects.ts';
 
-/** A column as the cluster knows it. */
+/** A column in the cluster's schema, with an id that is the same on all nodes. */
 export interface SharedColumn extends Column {
   /** The column's id. It survives a rename, and is never reused within the table. */
   readonly id: number;
@@ -10,7 +10,10 @@ export interface SharedColumn extends Column {
   readonly absent: string;
 }
 
-/** One definition of one object. The cluster's schema is a list of revisions that only grows. */
+/**
+ * One version of the definition of a schema object, such as a table or an index. The cluster stores
+ * its schema as an append-only list of these revisions.
+ */
 export interface Revision extends SchemaObject {
   /** The position in the list of revisions, starting at 1. */
   readonly number: number;
@@ -34,11 +37,11 @@ export function keySignature(columns: readonly SharedColumn[]): string {
 /** The format version of the shard tables and their contents. A higher version is rejected. */
 const FORMAT = 1;
 
-/** The statements allowed as a definition. This excludes ATTACH, for example. */
+/** Matches the statements that a revision may contain. Others, such as ATTACH, are rejected. */
 const DEFINITION =
   /^CREATE (?:(?:VIRTUAL )?TABLE|(?:UNIQUE )?INDEX|VIEW|TRIGGER) |^PRAGMA user_version = -?\d+$/;
 
-/** A revision as JSON. Readers skip fields that they do not know. */
+/** Encodes a revision as JSON. Fields can be added later, because readers ignore unknown ones. */
 export function encodeRevision(revision: Revision): string {
   return JSON.stringify({ format: FORMAT, ...revision });
 }
@@ -48,7 +51,7 @@ export function decodeRevision(text: string): Revision {
   const { format, ...revision } = JSON.parse(text) as Revision & { readonly format: number };
   const start = `Cannot read revision ${revision.number} of the schema`;
   if (format !== FORMAT)
-    throw new QuorliteError('wrong-version', `${start}: it needs a newer quorlite`);
+    throw new QuorliteError('wrong-version', `${start}: it needs a newer version of quorlite`);
   if (!KINDS.includes(revision.kind) || (revision.sql !== null && !DEFINITION.test(revision.sql)))
     throw new QuorliteError('corrupt', `${start}: it is malformed`);
   return revision;

@@ -8,28 +8,35 @@ import type { SchemaObject } from './objects.ts';
 export interface TrackedColumn extends Column {
   /** The column's id in the cluster; 0 if it has none yet. */
   readonly id: number;
-  /** The column's name in `Tracked.proposed`; null if the proposal does not include it. */
+  /** The column's name in the definition last proposed to the cluster; null if it was not in it. */
   readonly proposedAs: string | null;
 }
 
 /** The sidecar's stored state for one schema object in this file. */
 export interface Tracked {
+  /** The object's id in this file. Other files may use a different slot for the same object. */
   readonly slot: number;
-  /** The object as it was last seen. */
+  /** The object's definition when the file's schema was last read. */
   object: SchemaObject;
   /** The columns, in change log order. They are kept when the table is dropped. */
   columns: readonly TrackedColumn[];
   /** A digest of the capture triggers and of the schema for which they were made. */
   capture: string;
-  /** The last revision on which the file and the cluster agreed; 0: none. */
+  /** The number of the last revision on which the file and the cluster agreed, or 0 if none. */
   revision: number;
-  /** The definition last proposed, on top of revision `after`. It may be out of date. */
+  /**
+   * The definition last proposed to the cluster, or null if there is none. `after` is the number of
+   * revisions that the cluster had then. The application may have changed the object again since.
+   */
   proposed: { readonly sql: string | null; readonly after: number } | null;
-  /** A scan skips rows of older revisions: the node that changed the table sends those again. */
+  /**
+   * A scan ignores changes in rows that were last written before this schema revision. Such changes
+   * come from a migration, and the node that first ran the migration sends them.
+   */
   scanFrom: number;
-  /** The table had rows before it had triggers, and they have not been scanned yet. */
+  /** Whether the table has rows that predate its capture triggers and are not scanned yet. */
   hasOwnRows: boolean;
-  /** The next scan sends every row, because the cluster is new or has other shards. */
+  /** Whether the next scan must send every row, because the set of shards has changed. */
   needsResend: boolean;
   /**
    * Whether rows have disappeared without a logged DELETE. Other nodes delete them only after the
@@ -72,12 +79,12 @@ export function track(file: AppFile, object: SchemaObject): Tracked {
   return tracked;
 }
 
-/** Forgets the versions of a table's rows. */
+/** Deletes the stored row versions of a table, and its received rows that await a retry. */
 export function forgetVersions(file: AppFile, slot: number): void {
   for (const table of [VERSIONS, WAITING]) file.run(`DELETE FROM ${table} WHERE slot = ?`, slot);
 }
 
-/** Forgets an object that has no triggers any more. */
+/** Deletes all stored state of an object. Its capture triggers must already have been dropped. */
 export function forget(file: AppFile, { slot }: Tracked): void {
   forgetVersions(file, slot);
   for (const table of [LOG, OBJECTS]) file.run(`DELETE FROM ${table} WHERE slot = ?`, slot);
@@ -88,7 +95,10 @@ export function markIncomplete(file: AppFile, objects: Iterable<number>): void {
   file.set('incomplete', [...new Set([...file.get('incomplete'), ...objects])]);
 }
 
-/** The tables whose rows are replicated, and all views, which may write to them; in lower case. */
+/**
+ * Returns the lower-case names of the replicated tables and of all views. Views are included
+ * because writing to a view can change a replicated table through a trigger.
+ */
 export function sharedNames(file: AppFile): ReadonlySet<string> {
   const views = file.all<[string]>(`SELECT name FROM sqlite_schema WHERE type = 'view'`).flat();
   const keyed = loadTracked(file).filter(({ columns }) => keyColumns(columns).length > 0);

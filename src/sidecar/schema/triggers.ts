@@ -1,4 +1,5 @@
-// The capture triggers. The application's SQLite runs them, so they use no recent syntax.
+// Generates the capture triggers, which record the application's writes in the change log. They
+// avoid recent SQL syntax, because the application may use an old version of SQLite.
 
 import { foldName } from '../../base/text.ts';
 import { type Token, tokensIn } from '../../sql/names.ts';
@@ -7,7 +8,7 @@ import { LOG, logNameOf } from '../file/layout.ts';
 import { listIn, quoted, textBetween, wordOf } from '../file/sql-text.ts';
 import { type Column, keyColumns } from './columns.ts';
 
-/** When an entry of the change log was made, in milliseconds since 1970. */
+/** A SQL expression for the time of a change log entry, in milliseconds since 1970. */
 export const CREATED_AT = 'round((julian_day - 2440587.5) * 86400000)';
 
 const EVENTS = ['on_insert', 'on_update', 'on_delete', 'before_insert', 'before_update'];
@@ -46,14 +47,17 @@ export function captureSql(file: AppFile, table: Captured): readonly string[] {
   ];
 }
 
-/** Removes what `captureSql` has created for the table that was called `name` then. */
+/** Drops the objects created by `captureSql`. `name` is the table's name when they were created. */
 export function dropCapture(file: AppFile, name: string): void {
   const log = logNameOf(name);
   for (const event of EVENTS) file.exec(`DROP TRIGGER IF EXISTS ${quoted(`${log}_${event}`)}`);
   file.exec(`DROP VIEW IF EXISTS ${quoted(log)}; DROP TABLE IF EXISTS ${replacedTable(name)}`);
 }
 
-/** Maps a captured table to its current name, which ALTER TABLE … RENAME writes into triggers. */
+/**
+ * Returns a function that maps a table's name at the time its capture triggers were created to its
+ * current name. This works because triggers keep their own names when their table is renamed.
+ */
 export function presentTables(file: AppFile): (name: string) => string {
   const select = `SELECT name, tbl_name FROM sqlite_schema WHERE type = 'trigger'`;
   const tables = new Map(file.all<[string, string]>(select));
@@ -69,7 +73,7 @@ export function presentColumns(file: AppFile, name: string): readonly string[] {
     .map(wordOf);
 }
 
-/** A condition that holds for the row whose primary key has these values. */
+/** Builds a SQL condition that compares each primary key column with its `valueOf` expression. */
 export function matchesKey<T extends Column>(
   key: readonly T[],
   valueOf: (column: T, at: number) => string,
@@ -83,8 +87,9 @@ export function matchesKey<T extends Column>(
 }
 
 /**
- * Wraps a trigger's SELECT so that the application can still drop columns. SQLite refuses to drop a
- * column that a trigger needs, but here a dropped column's name resolves to the outer query.
+ * Wraps a trigger's SELECT so that the application can still drop the columns in `names`. SQLite
+ * refuses to drop a column if that would leave an unresolved name in a trigger. The wrapper is an
+ * outer query that defines each name as NULL, so the name still resolves after the drop.
  */
 function droppable(select: string, names: readonly string[]): string {
   const nulls = names.map((name) => `NULL AS ${quoted(name)}`).join(', ');
@@ -92,8 +97,9 @@ function droppable(select: string, names: readonly string[]): string {
 }
 
 /**
- * REPLACE removes rows with the same unique values, and fires no DELETE trigger for them. So their
- * keys are noted before a write, and those that are gone afterwards are logged as deleted.
+ * Builds the SQL that logs rows deleted by REPLACE. SQLite fires no DELETE trigger when REPLACE
+ * removes a row with the same unique value. A BEFORE trigger therefore saves the keys of the
+ * conflicting rows, and the AFTER trigger logs a deletion for each one that no longer exists.
  */
 function replacedRows(file: AppFile, table: Captured): { create: string[]; log: string[] } {
   const { name, columns } = table;
@@ -104,7 +110,7 @@ function replacedRows(file: AppFile, table: Captured): { create: string[]; log: 
   const noted = replacedTable(name);
   const keys = key.map((_, at) => `key_${at}`).join(', ');
   const note = (filter: string): string[] => [
-    // Without a condition SQLite would write a page even when the table is empty.
+    // Without `WHERE 1`, SQLite truncates the table, which writes a page even if it is empty.
     `DELETE FROM ${noted} WHERE 1;`,
     ...conditions.map((condition) => {
       const words = new Set(tokensIn(condition).map(wordOf));
@@ -142,7 +148,8 @@ function uniqueConditions(file: AppFile, table: string, names: ReadonlySet<strin
     const terms = file.all<[string | null, string]>(columns, index).map(([name, collation], at) => {
       const tokens = (items[at] ?? []).filter(({ text }) => !/^(?:asc|desc)$/i.test(text));
       const term = name === null ? textBetween(sql, tokens) : quoted(name);
-      // An expression may fail for a row that is not in the index.
+      // Evaluate the expression of a partial index only for rows that match its WHERE clause. For
+      // other rows, the expression might raise an error.
       const value = name === null && filter !== '' ? `CASE WHEN ${filter} THEN ${term} END` : term;
       return `(${term}) = (${ofNewRow(value, names)}) COLLATE ${quoted(collation)}`;
     });
@@ -161,7 +168,7 @@ function unqualified(expression: string): string {
   }, expression);
 }
 
-/** An expression with `NEW.` before each column. */
+/** Prefixes each column name in a SQL expression with `NEW.`. */
 function ofNewRow(expression: string, names: ReadonlySet<string>): string {
   const isColumn = (token: Token, at: number, all: readonly Token[]): boolean =>
     names.has(wordOf(token)) &&
