@@ -177,3 +177,16 @@ test('cleanUp() leaves the schema exactly as it was', async () => {
   await cleanUp(a.path);
   assert.deepEqual(a.rows('SELECT * FROM sqlite_schema'), before);
 });
+
+test('no received row is lost when a trigger rolls back the transaction', async () => {
+  await using world = await World.start();
+  const [a, b] = await world.pair(`${TABLE} CREATE TABLE seen (v UNIQUE ON CONFLICT ROLLBACK);
+    CREATE TRIGGER added AFTER INSERT ON t BEGIN INSERT INTO seen VALUES (NEW.v); END`);
+  world.write(b, "INSERT INTO seen VALUES ('y')");
+  world.write(a, "INSERT INTO t VALUES (1, 'x'), (2, 'y')");
+  await world.settle(a);
+  await assert.rejects(b.step('receive'), /UNIQUE constraint failed: seen.v/);
+  b.crash();
+  world.write(b, 'DELETE FROM seen');
+  await world.converge();
+});

@@ -124,10 +124,20 @@ export class AppFile implements Disposable {
       this.exec('RELEASE attempt');
       return null;
     } catch (error) {
-      if (!isRefusal(error)) throw error;
+      if (!this.isRefusal(error)) throw error;
       this.exec('ROLLBACK TO attempt; RELEASE attempt');
       return messageOf(error);
     }
+  }
+
+  /**
+   * Whether SQLite rejected only one statement, because of its SQL or values, so that the current
+   * transaction can continue. This is false for I/O errors, and for a constraint declared with
+   * ON CONFLICT ROLLBACK, which undoes the whole transaction.
+   */
+  isRefusal(error: unknown): boolean {
+    const codes = [CODE.error, CODE.tooBig, CODE.constraint, CODE.mismatch];
+    return this.#database.isTransaction && codes.includes(codeOf(error));
   }
 
   [Symbol.dispose](): void {
@@ -169,11 +179,6 @@ export class AppFile implements Disposable {
         return cause;
     }
   }
-}
-
-/** Whether SQLite rejected a statement because of its SQL or values, rather than an I/O failure. */
-export function isRefusal(error: unknown): boolean {
-  return [CODE.error, CODE.tooBig, CODE.constraint, CODE.mismatch].includes(codeOf(error));
 }
 
 function codeOf(error: unknown): number {

@@ -1,6 +1,6 @@
 import { ByteWriter, equalBytes } from '../../base/bytes.ts';
 import { messageOf } from '../../base/errors.ts';
-import { type AppFile, isRefusal } from '../file/app-file.ts';
+import type { AppFile } from '../file/app-file.ts';
 import { VERSIONS, WAITING } from '../file/layout.ts';
 import type { Revision } from '../schema/revision.ts';
 import { markIncomplete } from '../schema/tracked.ts';
@@ -66,7 +66,7 @@ export class Merge {
     if (row.time > this.clock) this.clock = row.time;
     if (own !== null) table.report(own, 'replaced: the cluster has another row with this key');
     const complete = this.#completed(table, row);
-    if (store(table, complete)) return;
+    if (store(this.#file, table, complete)) return;
     // The new version violates a constraint and is retried later. Delete the outdated version now,
     // because its values in UNIQUE columns could block other incoming rows.
     table.delete(row.key);
@@ -79,7 +79,7 @@ export class Merge {
    */
   finish(): void {
     for (const [table, row] of this.#refused) {
-      if (!isCurrent(table, row) || store(table, row)) continue;
+      if (!isCurrent(table, row) || store(this.#file, table, row)) continue;
       const sql = `REPLACE INTO ${WAITING} VALUES (?, ?, 0, ?)`;
       this.#file.run(sql, table.tracked.slot, row.key, writeRow(new ByteWriter(), row).view());
     }
@@ -123,7 +123,7 @@ export class Merge {
       }
       this.#remove(table, row, cells);
     } catch (error) {
-      if (!isRefusal(error)) throw error;
+      if (!this.#file.isRefusal(error)) throw error;
       // The row violates a constraint other than UNIQUE, probably after a schema change. Mark it as
       // deleted in this file only, because the node that changed the schema may still send a valid
       // version of the row.
@@ -164,13 +164,13 @@ export class Merge {
 }
 
 /** Writes or deletes a row. Returns false if that violates a constraint. */
-function store(table: Table, { key, data }: Row): boolean {
+function store(file: AppFile, table: Table, { key, data }: Row): boolean {
   try {
     if (data === null) table.delete(key);
     else table.put(table.codec.decode(data));
     return true;
   } catch (error) {
-    if (!isRefusal(error)) throw error;
+    if (!file.isRefusal(error)) throw error;
     return false;
   }
 }
