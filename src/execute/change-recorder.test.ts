@@ -28,7 +28,7 @@ class Followed {
     return parse(outcome.results);
   }
 
-  /** The transactions since the last call. */
+  /** Returns the changes recorded since the last call, grouped by transaction. */
   take(): Change[][] {
     const transactions: Change[][] = [[]];
     for (const piece of this.recorder.take()) {
@@ -130,7 +130,7 @@ test('a request that exceeds its budget still records its committed changes', ()
 
 const CONFLICTS = ['', '', ' OR FAIL', ' OR IGNORE', ' OR REPLACE', ' OR ABORT', ' OR ROLLBACK'];
 
-/** Statements that may fail half way, or be undone. */
+/** Returns a random SQL statement. Many of them fail partway, or roll back earlier statements. */
 function statementFrom(random: Sfc32): string {
   const one = (list: readonly string[]): string => list[below(random, list.length)] ?? '';
   const n = (): string => String(below(random, 9));
@@ -186,7 +186,7 @@ test('replaying the changes reproduces the tables, despite errors and rollbacks'
   assert.ok(errors > 100 && changes > 100, `${errors} errors, ${changes} changes`);
 });
 
-test('rows that a failed statement leaves in a transaction are recorded', () => {
+test('rows that remain after a statement fails inside a transaction are recorded', () => {
   const database = new Followed();
   database.run(['CREATE TABLE s(a INT) STRICT', 'CREATE TABLE t(a INTEGER PRIMARY KEY)']);
   for (const into of ['INTO s', 'INTO t', 'OR IGNORE INTO t', 'OR REPLACE INTO t']) {
@@ -198,7 +198,7 @@ test('rows that a failed statement leaves in a transaction are recorded', () => 
   }
 });
 
-test('temporary tables with the names of PRAGMA functions hide no changes', () => {
+test('changes are recorded even if temporary tables are named like PRAGMA functions', () => {
   const database = new Followed();
   database.run([
     'CREATE TEMP TABLE pragma_table_list(name, schema, type)',

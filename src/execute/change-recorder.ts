@@ -6,7 +6,7 @@ import type { Statement } from '../engine/statement.ts';
 import type { Observed, SchemaChange } from './guard.ts';
 import { textFrom } from './schema.ts';
 
-/** Maximum bytes recorded for one request. Beyond it, recording stops and `isFull` is true. */
+/** Size limit for the recorded changes of one request. Further rows are not recorded. */
 const BYTES_MAX = 268_435_456;
 
 /** Selects the user's tables, without the shadow tables of virtual tables. */
@@ -40,10 +40,11 @@ export class ChangeRecorder {
   /** Table definitions by name, or null if they must be read again. */
   #tables: ReadonlyMap<string, WrittenTable> | null = null;
   #schemaVersion = '';
-  /** Whether `#schemaVersion` has to be compared with that of the database. */
+  /** Whether the schema may have changed since the table definitions were cached. */
   #mayBeStale = false;
-  /** Offsets in the recording where the current transaction and statement start. */
+  /** The offset in the recorded bytes at which the current transaction starts. */
   #transaction = 0;
+  /** The offset in the recorded bytes at which the current statement starts. */
   #statement = 0;
   #savepoints: Savepoint[] = [];
 
@@ -52,14 +53,15 @@ export class ChangeRecorder {
     this.#writer = new ChangesWriter(pieceBytes);
   }
 
-  /** Whether the changes exceeded `BYTES_MAX`. */
+  /** Whether the recorded changes have exceeded their size limit, so that rows may be missing. */
   get isFull(): boolean {
     return this.#writer.length > BYTES_MAX;
   }
 
   /**
-   * Starts recording a new connection, and discards the previous one's uncommitted changes.
-   * `asOwner` runs schema queries without the client's restrictions.
+   * Starts recording the changes of `connection`. Uncommitted changes recorded from an earlier
+   * connection are discarded. `asOwner` must run its callback without the client's access
+   * restrictions, because the recorder uses it to read the schema.
    */
   attach(connection: Connection, asOwner: <T>(read: () => T) => T): void {
     this.rollback();
@@ -107,7 +109,10 @@ export class ChangeRecorder {
     this.settle();
   }
 
-  /** Call after a statement has failed. `keeps` is true if its changes stay (ON CONFLICT FAIL). */
+  /**
+   * Call after a statement has failed. Pass true for `keeps` if SQLite did not undo the rows that
+   * the statement had already changed, as with ON CONFLICT FAIL.
+   */
   failed(keeps: boolean): void {
     if (!keeps) this.#cut(this.#connection?.inTransaction === true ? this.#statement : 0);
     this.settle();
@@ -133,7 +138,7 @@ export class ChangeRecorder {
     const end = Math.max(this.#transaction, length);
     if (end === this.#writer.length) return;
     this.#writer.cut(end);
-    // The undone statements may have changed the schema.
+    // Drop the cached table definitions, because the rollback may have undone a schema change.
     this.#tables = null;
   }
 

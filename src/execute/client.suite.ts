@@ -12,18 +12,18 @@ import { DEFAULT_LIMITS, type Done, type Limits, type Unfinished, type Work } fr
 /** Named parameter values. */
 type Named = Readonly<Record<string, Value>>;
 
-/** A statement as clients send it: its text, or its text and values. */
+/** Test shorthand for a statement: either an SQL string, or the SQL and its parameter values. */
 export type Said = string | readonly [sql: string, ...values: (Value | Named)[]];
 
 /** The options of a request, apart from its statements. */
 export type Options = Partial<Omit<Work, 'statements' | 'format'> & ResultFormat & Limits>;
 
-/** One connection to a database in memory, and a client that sends requests. */
+/** A test client that runs requests on its own connection to an in-memory database. */
 export class Client {
   readonly files: MemoryFiles;
   readonly connection: Connection;
   readonly runner: Runner;
-  /** Milliseconds by which the clock advances on each reading. */
+  /** The fake clock advances by this many milliseconds each time it is read. */
   tickMs = 0;
   #now = 0;
 
@@ -42,7 +42,10 @@ export class Client {
     return parse(outcome.results);
   }
 
-  /** Sends or resumes a request, which may come back unfinished. */
+  /**
+   * Runs a request, or resumes it at `from`. The outcome is `Unfinished` if the request exceeds its
+   * budget.
+   */
   try(said: readonly Said[], options: Options = {}, from?: Unfinished): Done | Unfinished {
     const { protocol = 'rqlite', mayStayOpen = false } = options;
     const { describes = false, mode = 'write', rows = false, transaction = false } = options;
@@ -54,7 +57,7 @@ export class Client {
     return this.runner.run(work, { ...DEFAULT_LIMITS, ...options }, from);
   }
 
-  /** The rows of a SELECT. */
+  /** Runs a query and returns its rows. Fails the test if the query fails. */
   rows(sql: string): unknown[][] {
     const [result] = this.run([sql], { mode: 'read' });
     assert.ok(!JSON.stringify(result).startsWith('{"error"'), JSON.stringify(result));
@@ -62,7 +65,7 @@ export class Client {
   }
 }
 
-/** Results as JSON. */
+/** Parses the comma-separated JSON results of a request into an array. */
 export function parse(results: Uint8Array): unknown[] {
   return JSON.parse(`[${new TextDecoder().decode(results)}]`) as unknown[];
 }

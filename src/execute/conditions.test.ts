@@ -16,7 +16,7 @@ const error = (step: number): Condition => ({ kind: 'error', step });
 const not = (condition: Condition): Condition => ({ kind: 'not', condition });
 const AUTOCOMMIT: Condition = { kind: 'autocommit' };
 
-/** Runs statements of which some have a condition. */
+/** Runs one request and returns its results. Each statement may have a condition. */
 function run(
   client: Client,
   list: readonly (readonly [sql: string, condition?: Condition])[],
@@ -44,7 +44,7 @@ function succeeded(results: readonly unknown[]): string {
     .join('');
 }
 
-/** A transaction as clients of libSQL send it. */
+/** Wraps `sql` in BEGIN and a conditional COMMIT or ROLLBACK, as libSQL clients do. */
 function transactionOf(sql: readonly string[]): (readonly [string, Condition?])[] {
   const last = sql.length;
   return [
@@ -85,7 +85,7 @@ test('run() commits a conditional transaction, or rolls all of it back', () => {
   assert.deepEqual(client.rows('SELECT a FROM t'), [[1]]);
 });
 
-test('run() knows the outcome of statements that another run has executed', () => {
+test('run() evaluates conditions on earlier statements after a request is resumed', () => {
   const client = new Client();
   const budget = {
     steps: 1_000,

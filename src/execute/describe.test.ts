@@ -5,24 +5,27 @@ import { readHranaResults } from '../result/hrana-results.ts';
 import { Client, type Options, type Said } from './client.suite.ts';
 
 /** Runs a request, and returns its results in the Hrana format. */
-function run(client: Client, said: readonly Said[], options: Options = {}): unknown[] {
-  const outcome = client.try(said, { protocol: 'hrana', ...options });
+function run(client: Client, statements: readonly Said[], options: Options = {}): unknown[] {
+  const outcome = client.try(statements, { protocol: 'hrana', ...options });
   assert.equal(outcome.kind, 'done');
   return readHranaResults(outcome.results).map(
     ({ json }) => JSON.parse(new TextDecoder().decode(json)) as unknown,
   );
 }
 
-test('run() describes statements and executes none', () => {
+test('run() can describe statements without executing them', () => {
   const client = new Client();
   client.run(['CREATE TABLE t(a INTEGER, b)']);
-  const said = [
+  const statements = [
     'INSERT INTO t VALUES (:a, ?)',
     'EXPLAIN SELECT 1',
     'SELECT a, b FROM t',
     'SELECT c',
   ];
-  const [insert, explain, select, failed] = run(client, said, { describes: true, mode: 'read' });
+  const [insert, explain, select, failed] = run(client, statements, {
+    describes: true,
+    mode: 'read',
+  });
   assert.deepEqual(insert, {
     params: [{ name: ':a' }, { name: null }],
     cols: [],

@@ -20,7 +20,7 @@ function load(text: string): DatabaseSync {
   return database;
 }
 
-/** A table `t` with the column `a`. */
+/** Creates a database with a table `t(a)` that has one row for each of `values`. */
 function tableOf(values: readonly Value[]): Connection {
   const connection = openEmpty();
   connection.exec('CREATE TABLE t (a)');
@@ -96,7 +96,7 @@ test('dump() keeps every value and its type', () => {
   );
 });
 
-test('dump() writes values of any length in pieces', () => {
+test('dump() splits very long values across several output chunks', () => {
   const source = tableOf([new Uint8Array(1e6), "'".repeat(1e6)]);
   const lengths: number[] = [];
   dump(source, [], ({ length }) => void lengths.push(length));
@@ -113,7 +113,7 @@ test('dump() terminates a statement that ends in a comment', () => {
   assert.deepEqual({ ...loaded.prepare('SELECT * FROM a, b').get() }, { one: 1, two: 2 });
 });
 
-test('dump() writes only some tables, with all that belongs to them', () => {
+test('dump() can write selected tables, along with their indexes and shadow tables', () => {
   const source = openEmpty();
   source.exec(SCHEMA);
   const loaded = load(dumpOf(source, ['NOTES', 'computed']));

@@ -1,9 +1,10 @@
 /**
- * The whole database as SQL, as `.dump` of SQLite's shell writes it
+ * Exports a database as SQL text, like the `.dump` command of SQLite's shell
  * (https://www.sqlite.org/cli.html#converting_an_entire_database_to_a_text_file).
  *
- * A virtual table is inserted directly into sqlite_schema, because CREATE VIRTUAL TABLE would also
- * create its shadow tables, which the dump creates and fills itself.
+ * The dump defines a virtual table by inserting a row into sqlite_schema. CREATE VIRTUAL TABLE
+ * would also create the shadow tables that store its data, and these would conflict with the copies
+ * in the dump.
  */
 
 import { decodeText } from '../base/bytes.ts';
@@ -33,7 +34,10 @@ const CHOSEN = `
     WHERE v.sql LIKE 'CREATE VIRTUAL TABLE%'
     AND substr(o.tbl_name, 1, length(v.name) + 1) = v.name || '_')`;
 
-/** Tables and their rows come first, so that loading the rows does not fire triggers. */
+/**
+ * Selects the schema objects in the order in which they are dumped. Tables come before triggers, so
+ * that loading the rows does not fire any trigger.
+ */
 const OBJECTS = `
   SELECT type, name, sql FROM sqlite_schema o WHERE sql IS NOT NULL AND (${CHOSEN})
   ORDER BY type = 'table' DESC, name = 'sqlite_sequence', type DESC, rowid`;
@@ -42,17 +46,20 @@ const UNKNOWN = `
   SELECT value FROM json_each(?1)
   WHERE value COLLATE NOCASE NOT IN (SELECT tbl_name FROM sqlite_schema)`;
 
-/** Lists the columns for an INSERT, which excludes generated and hidden ones. */
+/** Selects the quoted column names of a table, without generated and hidden columns. */
 const COLUMNS = `SELECT group_concat(format('"%w"', name)) FROM pragma_table_info(?1)`;
 
-/** SQL that prepares an internal table for its rows. Other internal tables are not writable. */
+/**
+ * The internal SQLite tables that are dumped, each with the SQL that must run before its rows are
+ * inserted. All other internal tables are skipped.
+ */
 const INTERNAL: Readonly<Record<string, string>> = {
   sqlite_sequence: 'DELETE FROM sqlite_sequence;\n',
   sqlite_stat1: 'ANALYZE sqlite_schema;\n',
 };
 
 /**
- * Writes the database, or only `tables` of it, to `send`.
+ * Passes an SQL dump of `tables` to `send` in chunks. An empty list dumps the whole database.
  *
  * @throws {QuorliteError} `invalid-request` if one of `tables` does not exist
  */
@@ -115,7 +122,7 @@ class Dump {
     const [[columns] = []] = this.#select(COLUMNS, table);
     const insert = asCharacters(`INSERT INTO ${name} VALUES(`);
     let start = asCharacters(before) + insert;
-    // NOT INDEXED: a covering index would return the rows in a different order.
+    // Without NOT INDEXED, SQLite might scan an index and return the rows out of table order.
     const { statement } = this.#connection.prepare(`SELECT ${columns} FROM ${name} NOT INDEXED`);
     while (statement?.step() === true) {
       this.#write(start);
@@ -149,8 +156,8 @@ class Dump {
   }
 
   /**
-   * Writes a text value. Uses hex if it contains NUL, which would end the SQL, or CR, which
-   * SQLite's shell drops at the end of a line.
+   * Writes a text value as an SQL literal. Text that contains NUL or CR is written in hex, because
+   * SQLite stops parsing at a NUL, and its shell drops a CR at the end of a line.
    */
   #textValue(bytes: Buffer): void {
     if (bytes.includes(NUL) || bytes.includes(CARRIAGE_RETURN)) {

@@ -7,7 +7,7 @@ import type { PragmaUse } from './pragmas.ts';
 import type { Session } from './session.ts';
 import type { Compiled } from './statements.ts';
 import { OverBudget } from './watch.ts';
-import type { Limits, Numbers, Settings, Work } from './work.ts';
+import type { Limits, Counters, Settings, Work } from './work.ts';
 
 const NO_COLUMNS: readonly ResultColumn[] = [];
 
@@ -31,14 +31,15 @@ export class Executor {
     this.#writer = writer;
   }
 
-  /** Starts timing an SQL text; its result reports the duration. */
+  /** Starts the timer for the next SQL text. The elapsed time is reported in the result. */
   startClock(): void {
     this.#startedAt = this.#session.now();
   }
 
   /**
-   * Executes one statement of the SQL text `given`. `used` is the number of positional values that
-   * earlier statements consumed; returns the new number.
+   * Executes `compiled`, which is one of the statements in the SQL text `given`. `used` counts the
+   * positional parameter values that earlier statements of that text have consumed. Returns the
+   * updated count.
    *
    * @throws {SqliteError} if the statement fails; a part of its result may have been written
    * @throws {OverBudget} if it exceeds the budget; a part of its result may have been written
@@ -52,8 +53,8 @@ export class Executor {
       else this.#writeDescription(statement);
       return used;
     }
-    if (this.#session.isLost) {
-      this.#endLost(compiled);
+    if (this.#session.isAborted) {
+      this.#requireRollback(compiled);
       return used;
     }
     this.#check(compiled);
@@ -73,7 +74,8 @@ export class Executor {
         while (statement.step());
         this.writeNone(isRead ? this.#session.numbers : this.#session.countChanges());
       }
-      // PRAGMA integrity_check reports a page read that exceeded the budget as corruption.
+      // PRAGMA integrity_check does not fail when a page read is aborted for lack of time. It
+      // reports the page as corrupt instead, so check here whether the budget ran out.
       if (isRead && this.#limits.budget?.isSpent() === true) throw new OverBudget();
     } catch (cause) {
       recorder?.failed(statement.hasKeptChanges);
@@ -85,8 +87,11 @@ export class Executor {
     return binding.used;
   }
 
-  /** Writes a result without rows. As in rqlite, it shows the counters of the last write. */
-  writeNone(numbers: Numbers): void {
+  /**
+   * Writes a result without rows. As in rqlite, the result includes the rowid and the change count
+   * of the most recent write.
+   */
+  writeNone(numbers: Counters): void {
     const result = this.#changesOf(numbers);
     if (this.#work.mode === 'write') {
       this.#writer.changes(result);
@@ -96,7 +101,10 @@ export class Executor {
     this.#writer.close(result);
   }
 
-  /** Prepares `sql` again, because a cached statement notices schema changes only when executed. */
+  /**
+   * Writes the parameters and columns of `sql`. The statement is prepared again, because a cached
+   * statement would not notice a schema change until it is executed.
+   */
   #describe(sql: string): void {
     const { connection } = this.#session;
     connection.exec('SELECT 1 FROM sqlite_schema LIMIT 1');
@@ -112,16 +120,19 @@ export class Executor {
   }
 
   /** After an error has aborted the transaction, rejects every statement except ROLLBACK. */
-  #endLost({ control }: Compiled): void {
+  #requireRollback({ control }: Compiled): void {
     if (control !== 'ROLLBACK') {
       const message = 'an earlier error rolled back the transaction; send ROLLBACK to continue';
       throw new SqliteError(RESULT.abort, message);
     }
-    this.#session.isLost = false;
+    this.#session.isAborted = false;
     this.writeNone(this.#session.numbers);
   }
 
-  /** Rejects a statement that is not allowed in this request, or must run on a worker thread. */
+  /**
+   * Throws if the statement is not allowed in this request. Throws `OverBudget` if the statement
+   * must run on a worker thread instead of the main thread.
+   */
   #check({ control, createsTemporary, isRead, pragma, schemaChange }: Compiled): void {
     const { mode, transaction } = this.#work;
     if (isRead && pragma === null) return;
@@ -131,15 +142,19 @@ export class Executor {
       const message = `cannot ${control.toLowerCase()} - the request runs as one transaction`;
       throw new SqliteError(RESULT.error, message);
     }
-    // Move to a worker now: connection-local state cannot be moved later, and CREATE TABLE … AS may
-    // have many rows to record.
+    // Some statements must not start on the main thread. Temporary objects and per-request PRAGMAs
+    // exist only on this connection, so they would be lost if the request moved to a worker later.
+    // Recording the rows of CREATE TABLE … AS may take too long.
     const isLong = this.#session.recorder !== null && schemaChange?.copies === true;
     if (this.#limits.budget !== null && (createsTemporary || pragma?.kind === 'request' || isLong))
       throw new OverBudget();
     if (createsTemporary) this.#session.willCreateTemporary();
   }
 
-  /** Under a budget, limits the size of values so that the statement can be interrupted in time. */
+  /**
+   * Limits the size of texts and blobs if the request has a time budget. SQLite cannot be
+   * interrupted while it processes a single value, so a large one could block the main thread.
+   */
   #limitValues({ valueBytesMax }: Compiled): void {
     const { budget } = this.#limits;
     if (budget === null) return;
@@ -160,7 +175,7 @@ export class Executor {
         this.#session.setForRequest(pragma.name, pragma.isOn);
         return true;
       case 'setting':
-        // As in SQLite, nothing happens inside a transaction.
+        // As in SQLite, a PRAGMA such as foreign_keys has no effect inside a transaction.
         if (isWrite && this.#maySet && this.#session.set(pragma.change))
           this.settings = this.#session.settings;
         return true;
@@ -168,8 +183,8 @@ export class Executor {
   }
 
   /**
-   * Whether this request may change database settings. If not, such a PRAGMA is ignored instead of
-   * rejected, because drivers send it whenever they connect.
+   * Whether this request may change database settings such as `PRAGMA foreign_keys`. If it may not,
+   * the PRAGMA is ignored. An error would break drivers that send it on every connect.
    */
   get #maySet(): boolean {
     return !this.#session.connection.inTransaction && this.#work.rights === undefined;
@@ -206,10 +221,12 @@ export class Executor {
     this.#session.watch.interrupt(isBudget ? new OverBudget() : reason);
   }
 
-  #changesOf({ changes, lastInsertRowid }: Numbers): ChangesResult {
+  #changesOf({ changes, lastInsertRowid }: Counters): ChangesResult {
     const { connection, guard, now } = this.#session;
     // Do not reveal changes that triggers made to tables that the client may not access.
-    const changed = guard.usesOthers ? changes > 0 : connection.totalChanges > this.#changesBefore;
+    const changed = guard.usesForbiddenTables
+      ? changes > 0
+      : connection.totalChanges > this.#changesBefore;
     return {
       changed,
       lastInsertId: lastInsertRowid,

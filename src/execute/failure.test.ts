@@ -35,13 +35,14 @@ test('run() names the result codes of errors that come from SQLite', () => {
   assert.deepEqual(codes('BEGIN'), [undefined, undefined]);
 });
 
-test('namesOfCode() knows the result codes of this SQLite', () => {
+test('namesOfCode() returns the same names as the bundled SQLite build', () => {
   const { c, heap } = new Instance(loadModule(), 2 ** 27);
   const { sqlite3__wasm_enum_json: list } = c as unknown as Record<string, () => number>;
   const { resultCodes } = JSON.parse(heap.cStringOrNull(list?.() ?? 0) ?? '') as {
     readonly resultCodes: Readonly<Record<string, number>>;
   };
-  // The other codes are not statement errors, or are fatal to the node.
+  // Check only codes that a client can receive. Skip non-errors, and the extended I/O errors, which
+  // stop the node.
   const errors = Object.entries(resultCodes).filter(
     ([name, code]) => (code & 0xff) > 0 && (code & 0xff) < 27 && !name.startsWith('SQLITE_IOERR_'),
   );

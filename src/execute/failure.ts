@@ -4,14 +4,15 @@ import type { Session } from './session.ts';
 import { OverBudget } from './watch.ts';
 import type { Budget } from './work.ts';
 
-/** The same message as in rqlite. */
+/** The error message that rqlite returns for a write in a read-only request. */
 const WRITE_REFUSED = 'attempt to change database via query operation';
 
-/** SQLITE_CONSTRAINT_TRIGGER: the message is that of a RAISE. */
+/** SQLITE_CONSTRAINT_TRIGGER, the result code when a trigger calls RAISE with its own message. */
 const RAISED = 1811;
 
 /**
- * Converts a statement's error for the client. Errors from quorlite's limits have no result code.
+ * Converts the error that a statement threw into the failure that is reported to the client. The
+ * failure has no SQLite result code if quorlite itself stopped the statement.
  *
  * @throws {OverBudget} if the statement is valid but exceeds `budget`
  * @throws `cause` if it is not a statement error; the connection must not be used again
@@ -21,7 +22,7 @@ export function describeFailure(
   session: Session,
   budget: Budget | null,
 ): StatementFailure {
-  // A page read exceeded the time budget.
+  // The time budget ran out while SQLite was reading a page. Unwrap the original exception.
   if (cause instanceof SqliteError && cause.cause instanceof OverBudget) throw cause.cause;
   if (!(cause instanceof SqliteError) || cause.cause !== undefined) throw cause;
   const { code, primary } = cause;

@@ -16,7 +16,7 @@ export function apply(connection: Connection, change: Change): void {
     of.map(({ at }) => bound(row.values[at] ?? null));
   if (before !== null) {
     const keys = own.filter(({ column }) => column.keyPlace > 0);
-    // VACUUM may renumber the rowids of tables without a primary key.
+    // Without a primary key, find the row by all its columns, as VACUUM may change its rowid.
     const found = keys.length === 0 ? own : keys;
     const where = found.map(({ column }) => `"${column.name}" IS ?`).join(' AND ');
     const sql =

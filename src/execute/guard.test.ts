@@ -36,7 +36,8 @@ test('run() hides internally attached databases from clients', () => {
     "SELECT * FROM pragma_table_info('secret', 'ours')",
   ])
     assert.match(JSON.stringify(client.run([sql])), /"unknown database ours"/, sql);
-  // Access is also denied to a cached statement that once referred to the client's own table.
+  // Cache a statement while `secret` is the client's own table, and then drop that table. The name
+  // now resolves to the internal table, so the cached statement must be denied.
   client.run(['CREATE TABLE secret(a)', 'SELECT a FROM main.secret', 'SELECT a FROM secret']);
   client.run(['DROP TABLE main.secret']);
   assert.match(JSON.stringify(client.run(['SELECT a FROM secret'])), /unknown database/);
@@ -47,7 +48,7 @@ test('run() lets a request have temporary tables, and drops them at its end', ()
   client.run(['CREATE TABLE t(a CHECK (a < 9))', 'CREATE TABLE v(a)']);
   client.run(['CREATE TABLE numbered(id INTEGER PRIMARY KEY AUTOINCREMENT)']);
   client.run(['INSERT INTO numbered VALUES (7)', 'CREATE TABLE sqlite3_users(a)']);
-  const said = [
+  const statements = [
     'INSERT INTO t VALUES (7)',
     'CREATE TEMP TABLE "a ""b"""(id INTEGER PRIMARY KEY AUTOINCREMENT, a UNIQUE)',
     'INSERT INTO "a ""b"""(a) SELECT last_insert_rowid()',
@@ -57,10 +58,10 @@ test('run() lets a request have temporary tables, and drops them at its end', ()
     'CREATE TEMP TABLE sqlite3_users AS SELECT 1 AS a',
   ];
   const more = 'SELECT count(*) FROM temp.v';
-  const results = client.run([...said, more], { rows: true });
+  const results = client.run([...statements, more], { rows: true });
   assert.deepEqual((results.at(-1) as { values: unknown }).values, [[2]]);
   assert.doesNotMatch(JSON.stringify(results), /error/);
-  client.run([...said, 'INSERT INTO t VALUES (10)'], { transaction: true });
+  client.run([...statements, 'INSERT INTO t VALUES (10)'], { transaction: true });
   assert.deepEqual(client.rows('SELECT a FROM t'), [[7], [2]]);
   assert.deepEqual(client.rows('SELECT name FROM sqlite_temp_schema'), []);
   assert.deepEqual(client.rows('SELECT a FROM v'), []);
@@ -76,16 +77,16 @@ test('the database name is case-insensitive', () => {
 
 test('a column can be dropped, whatever its name is', () => {
   const client = new Client();
-  const said = [
+  const statements = [
     'CREATE TABLE t(a, b, temp)',
     'ALTER TABLE t DROP COLUMN b',
     'ALTER TABLE t DROP temp',
   ];
-  assert.doesNotMatch(JSON.stringify(client.run(said)), /error/);
+  assert.doesNotMatch(JSON.stringify(client.run(statements)), /error/);
   assert.deepEqual(client.rows("SELECT name FROM pragma_table_info('t')"), [['a']]);
 });
 
-test('run() drops what a request creates in temp by a qualified name', () => {
+test('run() drops objects that were created as temp.NAME when the request ends', () => {
   for (const sql of [
     'CREATE TABLE temp.t(a)',
     'CREATE VIEW temp.t AS SELECT 1',

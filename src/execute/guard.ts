@@ -36,10 +36,10 @@ const ACTION = {
  */
 const SCHEMA_CHANGES: ReadonlySet<number> = new Set([1, 2, 7, 8, 10, 11, 16, 17, 26, 29, 30]);
 
-/** Matches the schema table. SQLite may report the temporary schema under either name. */
+/** Matches both names under which SQLite may report the schema table of the `temp` database. */
 const SCHEMA_TABLE = /^sqlite_(?:temp_)?master$/;
 
-/** One message for missing and for forbidden objects, so that it does not reveal which exist. */
+/** Missing and forbidden objects get the same error, so a client cannot tell which ones exist. */
 const NOT_PERMITTED = 'no such table, column or function, or this user has no right to use it';
 
 const JOINS_BY_NAME =
@@ -49,15 +49,16 @@ const TEXT_IN_DOUBLE_QUOTES =
   'Cannot use this view with per-table rights: its definition ' +
   'must put string literals in single quotes';
 
-/** SQLite's VACUUM attaches a database of this name for itself. */
+/** The name prefix of the scratch database that SQLite attaches during VACUUM. */
 const VACUUM_PREFIX = 'vacuum_';
 
-/** Syntax errors, which reveal nothing about the database. */
+/** Matches syntax errors. Any client may see these, as they reveal nothing about the database. */
 const SYNTAX = /^(?:near ".*": syntax error|incomplete input|unrecognized token: .*)$/s;
 
 /**
- * Half of SQLite's stack. Each level of nested triggers, foreign keys or views uses some stack.
- * Nesting within the SQL text has separate limits.
+ * A statement is rejected if preparing it uses more than this, which is half of SQLite's stack.
+ * This prevents a stack overflow from deeply nested triggers, foreign keys or views. Nesting within
+ * the SQL text has separate limits.
  */
 export const STACK_BYTES_MAX = 262_144;
 
@@ -68,7 +69,10 @@ export interface Observed {
   pragma: PragmaUse | null;
   /** Whether the statement creates a temporary object, which only this connection sees. */
   createsTemporary: boolean;
-  /** BEGIN, RELEASE or ROLLBACK of a savepoint. ASCII letters in the name are lowercased. */
+  /**
+   * The savepoint command, or null for any other statement. `operation` is BEGIN, RELEASE or
+   * ROLLBACK. ASCII letters in `name` are lowercased.
+   */
   savepoint: { readonly operation: string; readonly name: string } | null;
   schemaChange: SchemaChange | null;
 }
@@ -94,7 +98,7 @@ export const NOTHING_OBSERVED: Readonly<Observed> = {
 export class Guard {
   /** The error message for the client when an action was denied. */
   reason: string | null = null;
-  /** Set when the schema has changed, so that facts about cached statements may be outdated. */
+  /** Set when the schema has changed, which means that the statement cache must be cleared. */
   isStale = false;
   /** The schema change of the statement that was most recently prepared or re-prepared. */
   schemaChange: SchemaChange | null = null;
@@ -102,15 +106,16 @@ export class Guard {
   #rights: TableRights | null = null;
   #observed: Observed | null = null;
   #tables: TableGuard | null = null;
-  #isClients = false;
+  #isChecking = false;
 
   constructor(connection: Connection, watch: Watch) {
     this.#watch = watch;
     connection.setAuthorizer((action, first, second, ...[named, user]) => {
-      if (!this.#isClients) return OK;
-      // The database name may be in the letter case of the SQL text.
+      if (!this.#isChecking) return OK;
+      // SQLite may report the database name as the client spelled it, such as `MAIN`.
       const database = named === null ? null : foldName(named);
-      // Check limits here too: SQLite rarely calls the progress handler while it prepares.
+      // Check the time limits here too, because SQLite rarely calls the progress handler while it
+      // prepares a statement.
       if (watch.isOver(1)) return DENY;
       if (connection.stackBytes > STACK_BYTES_MAX)
         return this.#deny('triggers, foreign keys or views are nested too deeply');
@@ -133,7 +138,8 @@ export class Guard {
   /**
    * Runs `call`, which prepares a client's statement, and collects facts about the statement.
    *
-   * @throws {SqliteError} whose message reveals no object that the client may not use
+   * @throws {SqliteError} if the statement cannot be prepared. The message does not name any object
+   *   that the client may not use.
    */
   observe<T>(call: () => T): { readonly result: T; readonly observed: Observed } {
     const observed: Observed = { ...NOTHING_OBSERVED };
@@ -153,7 +159,8 @@ export class Guard {
   /**
    * Checks an SQL text before it is prepared.
    *
-   * @throws {SqliteError} if the authorizer could not detect all the tables that it uses
+   * @throws {SqliteError} if the client may read only some tables and `sql` has USING or NATURAL
+   *   JOIN. SQLite does not report the columns of such joins to the authorizer.
    */
   checkText(sql: string): void {
     if (this.#rights === null || this.#rights.reads === null || !joinsByName(sql)) return;
@@ -161,9 +168,9 @@ export class Guard {
   }
 
   /**
-   * Checks the statement `sql`, which was prepared last.
+   * Checks the client's table rights for `sql`, which must be the most recently prepared statement.
    *
-   * @throws {SqliteError} when the client may not use all the tables that it uses
+   * @throws {SqliteError} if the statement uses a table that is forbidden to the client
    */
   check(sql: string, isExplain: boolean, schema: () => Schema): void {
     if (this.#tables === null) return;
@@ -173,13 +180,15 @@ export class Guard {
   }
 
   /** Whether the last statement uses a view or trigger to reach tables forbidden to the client. */
-  get usesOthers(): boolean {
-    return this.#tables?.hasOthers ?? false;
+  get usesForbiddenTables(): boolean {
+    return this.#tables?.usesForbiddenTables ?? false;
   }
 
   /**
-   * Checks the views of the last statement with `prepare`, which must reject double-quoted strings.
-   * SQLite could resolve such a string to a column of the enclosing statement.
+   * Checks that the views through which the last statement reads forbidden tables have no
+   * double-quoted string literals. SQLite treats "x" as a column if one of that name is in scope,
+   * so a client could change what the view returns by defining a column x in an outer query.
+   * `prepare` must prepare its SQL with double-quoted string literals disabled.
    *
    * @throws {SqliteError} if a view cannot be prepared on its own
    */
@@ -207,24 +216,24 @@ export class Guard {
 
   /** Runs an internal statement, without restrictions, during a client's request. */
   asOwner<T>(call: () => T): T {
-    const isClients = this.#isClients;
-    this.#isClients = false;
+    const isChecking = this.#isChecking;
+    this.#isChecking = false;
     try {
       return call();
     } finally {
-      this.#isClients = isClients;
+      this.#isChecking = isChecking;
     }
   }
 
-  /** Starts treating statements as the client's, and checking them. */
+  /** Turns access checks on. Call before running a client's statements. */
   enter(): void {
     this.reason = null;
-    this.#isClients = true;
+    this.#isChecking = true;
   }
 
-  /** Starts treating statements as internal, and allowing everything. */
+  /** Turns access checks off, so that internal statements can run without restrictions. */
   leave(): void {
-    this.#isClients = false;
+    this.#isChecking = false;
   }
 
   #decide(action: number, first: string, second: string | null, place: string | null): number {
@@ -239,13 +248,14 @@ export class Guard {
     if (action === ACTION.createVirtualTable && database === 'temp')
       return this.#deny('Cannot create a temporary virtual table; create it in the main database');
     this.#noteSchemaChange(action, first);
-    if (observed === null) return this.#whileExecuted();
+    if (observed === null) return this.#decideDuringExecution();
     if (action === ACTION.transaction) observed.control = first;
     if (action === ACTION.savepoint) {
       observed.control = 'SAVEPOINT';
       observed.savepoint = { operation: first, name: foldName(second ?? '') };
     }
-    // The TEMP action codes are not enough: SQLite does not use them for CREATE TABLE temp.t.
+    // Detect a new temporary object by the insert into the temporary schema table. SQLite has
+    // action codes for CREATE TEMP, but does not use them for CREATE TABLE temp.t.
     if (action === ACTION.insert && database === 'temp' && SCHEMA_TABLE.test(first))
       observed.createsTemporary = true;
     return OK;
@@ -259,7 +269,10 @@ export class Guard {
       this.schemaChange = { ...known, copies: true };
   }
 
-  /** Checks the client's table rights. A running virtual table may read its shadow tables. */
+  /**
+   * Checks an action against the client's table rights. Once the statement is running, table
+   * accesses are not checked, because virtual tables must be able to use their shadow tables.
+   */
   #isPermitted(
     action: number,
     first: string,
@@ -268,28 +281,30 @@ export class Guard {
   ): boolean {
     if (this.#tables === null) return true;
     if (this.#observed !== null) return this.#tables.note(action, first, second, place);
-    // A running VACUUM attaches the copy that it makes.
+    // Restricted clients may not run VACUUM. It shows up here as the ATTACH of a scratch database.
     if (action === ACTION.attach) return false;
     return action !== ACTION.pragma || this.#tables.permitsPragma(first, second);
   }
 
   /**
-   * Called during execution: SQLite prepares an internal statement, or re-prepares the client's.
+   * Handles an authorizer call that arrives while a statement is being executed. SQLite is then
+   * either preparing an internal statement, or re-preparing the client's after a schema change.
    */
-  #whileExecuted(): number {
+  #decideDuringExecution(): number {
     if (!this.#watch.isIdle) return OK;
     this.isStale = true;
-    // Deny the re-prepare if the budget or the client's rights must be checked again.
+    // The re-prepared statement may be slower or use other tables. If the request has a budget or
+    // table rights, deny it, so that the caller prepares the statement again with all checks.
     return this.#watch.giveUp() || this.#rights !== null ? DENY : OK;
   }
 
   #attach(file: string): number {
     if (this.#observed !== null)
       return this.#deny(
-        'Cannot ATTACH or DETACH a database: a request sees one database only; ' +
-          'copy the tables into this database',
+        'Cannot ATTACH or DETACH a database: a request can use only one database. ' +
+          'To use tables from another database, copy the tables into this one',
       );
-    // A running VACUUM attaches an unnamed database; VACUUM INTO attaches a file.
+    // Allow plain VACUUM, which attaches an unnamed database. VACUUM INTO attaches a file.
     if (file === '') return OK;
     return this.#deny(
       'Cannot VACUUM INTO a file: the file would exist on one node only; take a backup instead',
@@ -298,7 +313,8 @@ export class Guard {
 
   #pragma(name: string, value: string | null): number {
     const use = usePragma(name, value);
-    // The PRAGMA is used as a table, as in SELECT * FROM pragma_optimize.
+    // No client statement is being prepared, so a running statement has issued this PRAGMA, as
+    // SELECT * FROM pragma_optimize does.
     if (this.#observed === null) return use.kind === 'native' || value === null ? OK : IGNORE;
     this.#observed.pragma = use;
     return use.kind === 'native' || use.kind === 'upkeep' ? OK : IGNORE;

@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { Client, type Options, parse, type Said } from './client.suite.ts';
 import type { Budget } from './work.ts';
 
-/** SQL for the numbers from 1 to `last`; endless by default. */
+/** Returns a WITH clause whose table `c(n)` counts from 1 to `last`, or endlessly by default. */
 const count = (last = '1e99'): string =>
   `WITH RECURSIVE c(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c WHERE n < ${last})`;
 
@@ -31,17 +31,17 @@ test('run() stops a statement at its time limit and rolls it back', () => {
   assert.deepEqual(client.rows('SELECT a FROM t'), [[1]]);
 });
 
-test('run() ends a statement when it is told to, with the reason', () => {
+test('run() interrupts a statement when stop() returns a reason, and reports the reason', () => {
   const client = new Client();
   client.run(['CREATE TABLE t(a)']);
   let asked = 0;
   const stop = (): string | null => (++asked === 100 ? 'the node is stopping' : null);
-  const said = [
+  const statements = [
     'BEGIN',
     'INSERT INTO t VALUES (1)',
     `UPDATE t SET a = (${count()} SELECT max(n) FROM c)`,
   ];
-  const results = client.run([...said, 'COMMIT'], { stop });
+  const results = client.run([...statements, 'COMMIT'], { stop });
   assert.deepEqual(results.slice(2), [
     { error: 'the node is stopping' },
     { error: 'an earlier error rolled back the transaction; send ROLLBACK to continue' },
@@ -49,13 +49,13 @@ test('run() ends a statement when it is told to, with the reason', () => {
   assert.deepEqual(client.rows('SELECT a FROM t'), []);
 });
 
-test('run() ends a statement at its limit while SQLite still prepares it', () => {
+test('run() enforces the time limit while SQLite is still preparing a statement', () => {
   const client = new Client();
   client.tickMs = 1;
   const windows = Array.from({ length: 50 }, (_, at) => `min(1) OVER (ORDER BY ${at})`);
-  const said = [`SELECT ${windows.join()}`];
-  assert.equal(client.try(said, { budget: { ...PLENTY, ms: 10 } }).kind, 'unfinished');
-  const [result] = client.run(said, { mode: 'read', statementMs: 50 });
+  const statements = [`SELECT ${windows.join()}`];
+  assert.equal(client.try(statements, { budget: { ...PLENTY, ms: 10 } }).kind, 'unfinished');
+  const [result] = client.run(statements, { mode: 'read', statementMs: 50 });
   assert.match(JSON.stringify(result), /^{"error":"query timeout/);
 });
 
@@ -74,7 +74,7 @@ test('run() rejects nesting that would overflow the stack of SQLite', () => {
   assert.deepEqual(client.rows('SELECT a FROM t699'), [[1]]);
 });
 
-test('run() calls slow functions with long values only without a budget', () => {
+test('run() exceeds its budget when a slow function is called with a long value', () => {
   const client = new Client();
   const kindOf = (sql: string, length: number): string =>
     client.try([[sql, 'a'.repeat(length)]], { mode: 'read', budget: PLENTY }).kind;
@@ -85,7 +85,7 @@ test('run() calls slow functions with long values only without a budget', () => 
   assert.equal(kindOf(`SELECT ${many.join()}`, 1), 'unfinished');
 });
 
-test('run() counts slow functions in triggers, constraints and generated columns', () => {
+test('run() detects slow functions in triggers, constraints and generated columns', () => {
   const slow = "instr(a, 'b')";
   const schemas: readonly string[] = [
     `CREATE TRIGGER i AFTER INSERT ON t BEGIN SELECT instr(new.a, 'b'); END`,
@@ -106,7 +106,7 @@ test('run() counts slow functions in triggers, constraints and generated columns
   }
 });
 
-test('run() reads generated columns that call slow functions only from short values', () => {
+test('run() exceeds its budget when a slow generated column reads a long value', () => {
   const client = new Client();
   client.run(["CREATE TABLE t(a, b AS (instr(a, 'b')))"]);
   client.run([['INSERT INTO t VALUES (?), (?)', 'a', 'a'.repeat(2000)]]);
@@ -118,7 +118,7 @@ test('run() reads generated columns that call slow functions only from short val
   assert.equal(kindOf(`SELECT ${many} FROM t WHERE rowid = 1`), 'unfinished');
 });
 
-test('run() exceeds its budget when the schema makes a program very long', () => {
+test('run() exceeds its budget when short SQL compiles to very long bytecode', () => {
   const client = new Client();
   const names = Array.from({ length: 12 }, (_, at) => `c${at + 1} AS (c${at} + c${at})`);
   const checks = Array.from({ length: 900 }, (_, at) => `upper(a) <> '${at}'`);
@@ -126,7 +126,7 @@ test('run() exceeds its budget when the schema makes a program very long', () =>
     `CREATE TABLE t(c0, ${names.join()})`,
     `CREATE TABLE u(a CHECK (${checks.join(' AND ')}))`,
   ]);
-  const kindOf = (...said: Said[]): string => client.try(said, { budget: PLENTY }).kind;
+  const kindOf = (...statements: Said[]): string => client.try(statements, { budget: PLENTY }).kind;
   assert.equal(kindOf('SELECT c3 FROM t'), 'done');
   assert.equal(kindOf('SELECT c12 FROM t'), 'unfinished');
   assert.equal(kindOf(['INSERT INTO u VALUES (?)', 'a']), 'done');
@@ -154,13 +154,13 @@ test('run() under a budget can modify a virtual table, but not search it', () =>
 test('run() never interrupts a statement that has already committed', () => {
   // SQLite calls the progress handler even after the statement is complete.
   const insert: Said = ['INSERT INTO t VALUES (abs(?))', 1n];
-  const said = Array.from({ length: 100 }, () => insert);
+  const statements = Array.from({ length: 100 }, () => insert);
   const kinds = Array.from({ length: 16 }, (_, ms) => {
     const client = new Client();
     client.run(['CREATE TABLE t(a)']);
     client.tickMs = 1;
-    const outcome = client.try(said, { budget: { ...PLENTY, ms } });
-    if (outcome.kind === 'unfinished') client.try(said, {}, outcome);
+    const outcome = client.try(statements, { budget: { ...PLENTY, ms } });
+    if (outcome.kind === 'unfinished') client.try(statements, {}, outcome);
     assert.deepEqual(client.rows('SELECT count(*) FROM t'), [[100]], `${ms} ms`);
     return outcome.kind;
   });
@@ -171,17 +171,17 @@ test('run() rolls back a transaction that exceeds its budget at commit', () => {
   const client = new Client();
   client.run([
     'CREATE VIRTUAL TABLE f USING fts5(a)',
-    // The next transaction that changes the index writes all of it again.
+    // These FTS5 settings make the next commit rewrite the whole full-text index.
     ...['pgsz', 'automerge', 'crisismerge'].map(
       (name, at) => `INSERT INTO f(f, rank) VALUES ('${name}', ${[32, 0, 2][at]})`,
     ),
     `INSERT INTO f ${count('1000')} SELECT n FROM c`,
   ]);
-  const said = ["INSERT INTO f VALUES ('a')"];
+  const statements = ["INSERT INTO f VALUES ('a')"];
   const budget = { ...PLENTY, steps: 1000 };
-  assert.equal(client.try(said, { transaction: true, budget }).kind, 'unfinished');
+  assert.equal(client.try(statements, { transaction: true, budget }).kind, 'unfinished');
   assert.deepEqual(client.rows("SELECT a FROM f('a')"), []);
-  assert.deepEqual(client.run(said, { transaction: true }), [
+  assert.deepEqual(client.run(statements, { transaction: true }), [
     { last_insert_id: 1001, rows_affected: 1 },
   ]);
 });
@@ -192,8 +192,13 @@ test('run() returns an error in place of results that are too large', () => {
   const limits: readonly Options[] = [{ rowsMax: 100 }, { resultBytesMax: 1000 }];
   for (const limit of limits) {
     const insert = `INSERT INTO t ${count('1000')} SELECT n FROM c RETURNING a`;
-    const said = ['SELECT 1 AS a', `${count('1000')} SELECT n FROM c`, insert, 'SELECT 2 AS a'];
-    const [first, read, write, last] = client.run(said, { rows: true, ...limit });
+    const statements = [
+      'SELECT 1 AS a',
+      `${count('1000')} SELECT n FROM c`,
+      insert,
+      'SELECT 2 AS a',
+    ];
+    const [first, read, write, last] = client.run(statements, { rows: true, ...limit });
     assert.deepEqual(first, { columns: ['a'], types: ['integer'], values: [[1]] });
     assert.match(JSON.stringify(read), /result too large: more than \d+ rows or \d+ bytes; fetch/);
     assert.match(JSON.stringify(write), /result too large/);
@@ -227,8 +232,14 @@ test('run() stops at a statement that exceeds the budget, and keeps earlier ones
   ];
   for (const [sql, less] of budgets) {
     client.run(['DELETE FROM t']);
-    const said = ['INSERT INTO t VALUES (1)', 'BEGIN', 'INSERT INTO t VALUES (2)', sql, 'COMMIT'];
-    const outcome = client.try(said, { budget: { ...PLENTY, ...less } });
+    const statements = [
+      'INSERT INTO t VALUES (1)',
+      'BEGIN',
+      'INSERT INTO t VALUES (2)',
+      sql,
+      'COMMIT',
+    ];
+    const outcome = client.try(statements, { budget: { ...PLENTY, ...less } });
     assert.equal(outcome.kind, 'unfinished', sql);
     assert.deepEqual(outcome.place, { text: 1, from: 0, used: 0 });
     assert.deepEqual(client.rows('SELECT a FROM t'), [[1]]);
@@ -238,7 +249,7 @@ test('run() stops at a statement that exceeds the budget, and keeps earlier ones
 test('run() resumes on another connection with the same rowid and change count', () => {
   const client = new Client();
   client.run(['CREATE TABLE t(id INTEGER PRIMARY KEY, a, b)', 'CREATE TABLE u(a)']);
-  const said: readonly Said[] = [
+  const statements: readonly Said[] = [
     'INSERT INTO t(id, a) VALUES (70, 1), (71, 1), (72, 1)',
     [
       `INSERT INTO u VALUES (?); INSERT INTO t(a, b)
@@ -248,11 +259,11 @@ test('run() resumes on another connection with the same rowid and change count',
     ],
     'DROP TABLE IF EXISTS nope',
   ];
-  const outcome = client.try(said, { budget: { ...PLENTY, steps: 10_000 } });
+  const outcome = client.try(statements, { budget: { ...PLENTY, steps: 10_000 } });
   assert.equal(outcome.kind, 'unfinished');
   assert.deepEqual(outcome.place, { text: 1, from: 25, used: 1 });
   const other = new Client(client.files);
-  const done = other.try(said, {}, structuredClone(outcome));
+  const done = other.try(statements, {}, structuredClone(outcome));
   assert.deepEqual(parse(done.results), [
     { last_insert_id: 72, rows_affected: 3 },
     { last_insert_id: 73, rows_affected: 1 },
@@ -261,7 +272,7 @@ test('run() resumes on another connection with the same rowid and change count',
   assert.deepEqual(other.rows('SELECT a, b FROM t WHERE id = 73'), [[2, 5006]]);
 });
 
-test('run() returns the same results in one go and in pieces of any size', () => {
+test('run() returns the same results however often a request is suspended and resumed', () => {
   const sql = fc.constantFrom(
     'INSERT INTO t(a) VALUES (1); INSERT INTO t(a) SELECT a + 1 FROM t',
     `INSERT INTO t(a) ${count('300')} SELECT n + changes() FROM c`,
@@ -279,26 +290,35 @@ test('run() returns the same results in one go and in pieces of any size', () =>
   );
   const options = fc.record({ transaction: fc.boolean(), rows: fc.boolean() });
   fc.assert(
-    fc.property(fc.array(sql, { maxLength: 8 }), options, fc.nat(5), (said, options, thousands) => {
-      const create = 'CREATE TABLE t(id INTEGER PRIMARY KEY, a)';
-      const whole = new Client();
-      whole.run([create]);
-      const wanted = whole.run(said, options);
-      const budget = { ...PLENTY, steps: 100 + 1000 * thousands };
-      let client = new Client();
-      client.run([create]);
-      let outcome = client.try(said, { ...options, budget });
-      let text = -1;
-      while (outcome.kind === 'unfinished') {
-        client = new Client(client.files);
-        // Drop the budget if it was too small to finish even one SQL text.
-        const isStuck = text === outcome.place.text;
-        ({ text } = outcome.place);
-        outcome = client.try(said, { ...options, budget: isStuck ? null : budget }, outcome);
-      }
-      assert.deepEqual(parse(outcome.results), wanted);
-      assert.deepEqual(client.rows('SELECT * FROM t'), whole.rows('SELECT * FROM t'));
-    }),
+    fc.property(
+      fc.array(sql, { maxLength: 8 }),
+      options,
+      fc.nat(5),
+      (statements, options, thousands) => {
+        const create = 'CREATE TABLE t(id INTEGER PRIMARY KEY, a)';
+        const whole = new Client();
+        whole.run([create]);
+        const wanted = whole.run(statements, options);
+        const budget = { ...PLENTY, steps: 100 + 1000 * thousands };
+        let client = new Client();
+        client.run([create]);
+        let outcome = client.try(statements, { ...options, budget });
+        let text = -1;
+        while (outcome.kind === 'unfinished') {
+          client = new Client(client.files);
+          // Drop the budget if it was too small to finish even one SQL text.
+          const isStuck = text === outcome.place.text;
+          ({ text } = outcome.place);
+          outcome = client.try(
+            statements,
+            { ...options, budget: isStuck ? null : budget },
+            outcome,
+          );
+        }
+        assert.deepEqual(parse(outcome.results), wanted);
+        assert.deepEqual(client.rows('SELECT * FROM t'), whole.rows('SELECT * FROM t'));
+      },
+    ),
     { numRuns: 40 },
   );
 });

@@ -3,11 +3,13 @@ import { test } from 'node:test';
 
 import { Client, type Said } from './client.suite.ts';
 
-/** Runs `said`, and returns the rows of `m(a, b, c)` or the first error. */
-function stored(...said: readonly Said[]): unknown {
+/**
+ * Creates a table `m` and runs the statements. Returns the first error, or else the rows of `m`.
+ */
+function stored(...statements: readonly Said[]): unknown {
   const client = new Client();
   client.run(['CREATE TABLE m(a, b, c)']);
-  const failed = client.run(said).find((result) => JSON.stringify(result).includes('error'));
+  const failed = client.run(statements).find((result) => JSON.stringify(result).includes('error'));
   return failed ?? client.rows('SELECT * FROM m');
 }
 
@@ -16,7 +18,7 @@ test('run() binds values by position, and ignores extra values', () => {
   assert.deepEqual(stored(['INSERT INTO m VALUES (?3, ?1, :x)', 1n, 2n, 3n, 4n]), [[3, 1, 4]]);
 });
 
-test('run() binds values by name, whatever the prefix is', () => {
+test('run() binds values by name to parameters that start with ":", "@" or "$"', () => {
   const values = { x: 1n, y: null, z: 3n, unused: 4n };
   assert.deepEqual(stored(['INSERT INTO m VALUES (:x, @y, $z)', values]), [[1, null, 3]]);
   assert.deepEqual(stored(['INSERT INTO m VALUES (:x, :x, @x)', { x: 1n }]), [[1, 1, 1]]);

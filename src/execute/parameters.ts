@@ -5,14 +5,15 @@ import { RESULT, SqliteError } from '../engine/errors.ts';
 export interface Binding {
   /** A value per parameter. */
   readonly values: readonly Value[];
-  /** Number of positional values that the SQL text has consumed, including these. */
+  /** How many positional values this and earlier statements of the SQL text have consumed. */
   readonly used: number;
 }
 
 /**
- * Chooses the values for the parameters `names`. Named values go to the parameters of that name,
- * with any prefix. Positional values fill the rest in order, skipping the `used` values that
- * earlier statements of the text consumed. Extra values are ignored, as in rqlite.
+ * Chooses a value for each parameter in `names`. A value named `x` is bound to `:x`, `@x` and `$x`.
+ * The remaining parameters take the positional values in order. The first `used` positional values
+ * are skipped, because earlier statements of the same SQL text have consumed them. Extra values are
+ * ignored, as in rqlite.
  *
  * @throws {SqliteError} when a parameter has no value
  */

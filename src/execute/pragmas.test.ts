@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { Client } from './client.suite.ts';
 import { type PragmaUse, usePragma } from './pragmas.ts';
 
-/** What docs/sql.md says of each PRAGMA. */
+/** Each PRAGMA in the table in docs/sql.md, with its documented effect. */
 const DOCUMENTED: readonly (readonly [name: string, effect: string])[] = readFileSync(
   new URL('../../docs/sql.md', import.meta.url),
   'utf8',
@@ -25,7 +25,10 @@ const EFFECTS: Readonly<Record<PragmaUse['kind'], RegExp>> = {
   answer: /^(?:No effect|As in SQLite, which takes no value)/,
 };
 
-/** Values that applications send when they connect, or must not be able to change. */
+/**
+ * PRAGMA values to test with. Some are what applications typically send on connect, and some would
+ * be harmful if they took effect.
+ */
 const VALUES: Readonly<Record<string, string>> = {
   busy_timeout: '5000',
   cache_size: '-20000',
@@ -48,7 +51,7 @@ test('docs/sql.md documents the effect of every PRAGMA', () => {
     assert.match(effect, EFFECTS[usePragma(name, '1').kind], name);
 });
 
-test('run() lets applications send the PRAGMAs that they connect with, also in a read', () => {
+test('run() accepts the PRAGMAs that applications send on connect, even in a read', () => {
   const client = new Client();
   client.run(['CREATE TABLE t(a)']);
   const ask = 'SELECT * FROM pragma_page_size, pragma_synchronous, pragma_cache_size';
@@ -71,7 +74,7 @@ test('run() lets applications send the PRAGMAs that they connect with, also in a
   assert.deepEqual(client.rows('PRAGMA synchronous = 7'), client.rows('PRAGMA synchronous'));
 });
 
-test('run() executes PRAGMAs that ask about the content or change it', () => {
+test('run() executes PRAGMAs that read or change the contents of the database', () => {
   const client = new Client();
   client.run(['CREATE TABLE p(id INTEGER PRIMARY KEY)', 'CREATE TABLE c(p REFERENCES p)']);
   client.run(['INSERT INTO c VALUES (7)', 'PRAGMA user_version = 3', 'CREATE TABLE log(a)']);

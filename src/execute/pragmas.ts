@@ -8,15 +8,15 @@ import type { Settings } from './work.ts';
 
 /** How a PRAGMA is carried out. */
 export type PragmaUse =
-  /** Executed by SQLite: a query, or a change to the database. */
+  /** SQLite executes the PRAGMA as usual. It may read or change the database. */
   | { readonly kind: 'native' }
-  /** Executed by SQLite, but skipped in read-only requests. */
+  /** A maintenance PRAGMA (`optimize`). SQLite executes it, except in read-only requests. */
   | { readonly kind: 'upkeep' }
-  /** Has no effect; the client gets the result of `sql` instead. */
+  /** The PRAGMA is not executed. The client gets the result of the query `sql` instead. */
   | { readonly kind: 'answer'; readonly sql: string }
-  /** Applies to the whole database. */
+  /** The PRAGMA changes a setting for all connections to the database. */
   | { readonly kind: 'setting'; readonly change: Partial<Settings> }
-  /** Applies until the request ends. */
+  /** The PRAGMA changes a setting of this connection until the request ends. */
   | { readonly kind: 'request'; readonly name: string; readonly isOn: boolean };
 
 /** PRAGMAs that are passed to SQLite even when they have an argument. */
@@ -45,10 +45,10 @@ const OF_REQUEST = new Set([
   'reverse_unordered_selects',
 ]);
 
-/** PRAGMAs with a fixed result, which describes the behaviour that clients observe. */
+/** PRAGMAs that always return the same result, each with the query that produces it. */
 const ANSWERS = new Map([
   ['encoding', "SELECT 'UTF-8' AS encoding"],
-  // As in WAL mode, writes are durable and readers do not block writers.
+  // Report WAL mode, because quorlite behaves like it: readers do not block writers.
   ['journal_mode', "SELECT 'wal' AS journal_mode"],
   ['wal_checkpoint', 'SELECT 0 AS busy, 0 AS log, 0 AS checkpointed'],
 ]);
@@ -58,7 +58,10 @@ export type PragmaReach = 'nothing' | 'table' | 'schema' | 'database';
 
 const ABOUT_TABLES = new Set(['foreign_key_list', 'index_list', 'table_info', 'table_xinfo']);
 
-/** PRAGMAs that only describe the connection. FTS5 uses `data_version` internally. */
+/**
+ * PRAGMAs that any client may query, because they describe only the connection. `data_version` must
+ * be allowed because FTS5 queries it internally.
+ */
 const ABOUT_CONNECTIONS = new Set([
   'data_version',
   'busy_timeout',
@@ -71,8 +74,8 @@ const ABOUT_CONNECTIONS = new Set([
 ]);
 
 /**
- * PRAGMAs that, given an argument, change the database, bypass constraints, or change the meaning
- * of conditions in views, triggers and constraints.
+ * PRAGMAs that a client with per-table rights may not set. They change the database, bypass
+ * constraints, or change how views, triggers and constraints behave.
  */
 const CHANGES = new Set([
   'application_id',
@@ -83,7 +86,10 @@ const CHANGES = new Set([
   'user_version',
 ]);
 
-/** Returns the scope of a PRAGMA. `table` means the table that `value` names. */
+/**
+ * Returns how much of the database a PRAGMA reveals or changes. The result `table` means only the
+ * table that `value` names.
+ */
 export function reachOf(name: string, value: string | null): PragmaReach {
   const folded = name.toLowerCase();
   if (ABOUT_TABLES.has(folded) && value !== null) return 'table';
@@ -92,7 +98,7 @@ export function reachOf(name: string, value: string | null): PragmaReach {
   return ABOUT_CONNECTIONS.has(folded) ? 'nothing' : 'schema';
 }
 
-/** Decides how to handle `PRAGMA name = value` or `PRAGMA name(value)`. A query has no value. */
+/** Decides how to handle a PRAGMA. `value` is its argument, or null if it has none. */
 export function usePragma(name: string, value: string | null): PragmaUse {
   const folded = name.toLowerCase();
   if (folded === 'optimize') return { kind: 'upkeep' };

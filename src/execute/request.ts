@@ -2,8 +2,9 @@
  * Executes one client request on one connection. A request is a list of SQL texts, and each SQL
  * text may contain several statements.
  *
- * Invariant: at the resume point `#safe`, no transaction is open and all earlier statements are
- * committed. Later ones can be undone, so that another connection can continue from there.
+ * Invariant: at the resume point, no transaction is open and all earlier statements are committed.
+ * Everything after that point can still be rolled back, so another connection can take over the
+ * request from there.
  */
 
 import { must } from '../base/assert.ts';
@@ -21,22 +22,22 @@ import {
   type Done,
   type Limits,
   NO_CHANGES,
-  type Numbers,
+  type Counters,
   type Place,
   type Unfinished,
   type Work,
 } from './work.ts';
 
-/** Marks a transaction that an earlier request started. */
+/** The start position recorded for a transaction that an earlier request opened. */
 const EARLIER = { text: -1, length: 0 };
 
-/** SQLITE_CONSTRAINT_FOREIGNKEY: a COMMIT that fails with it leaves the transaction open. */
+/** SQLITE_CONSTRAINT_FOREIGNKEY. If COMMIT fails with this code, the transaction stays open. */
 const FOREIGN_KEY = 787;
 
 const LEFT_OPEN: StatementFailure = {
   message:
-    'Cannot leave a transaction open at the end of a request: it was rolled back; ' +
-    'send BEGIN and COMMIT in the same request, or set the "transaction" option of the request',
+    'Cannot leave a transaction open at the end of a request. It was rolled back. ' +
+    'Send BEGIN and COMMIT in the same request, or set the "transaction" option of the request',
   code: null,
 };
 const WAS_OPEN: StatementFailure = {
@@ -45,11 +46,11 @@ const WAS_OPEN: StatementFailure = {
 };
 
 /** A point outside any transaction from which the request can resume. */
-interface Safe {
+interface ResumePoint {
   readonly place: Place;
   /** Length of the results written so far. */
   readonly length: number;
-  readonly numbers: Numbers;
+  readonly numbers: Counters;
 }
 
 /** A request being executed. */
@@ -62,18 +63,23 @@ export class Request {
   readonly #outcomes: Outcomes;
   readonly #timings: boolean;
   /** Whether the request is wrapped in one transaction, for atomicity or for a consistent read. */
-  readonly #isOne: boolean;
+  readonly #isAtomic: boolean;
   /** The position in the request at which this connection started. */
   readonly #start: Place;
-  /** The position of the next statement; see `Place` for the meaning of these fields. */
+  /** The index of the current SQL text in the request. */
   #text = 0;
+  /** The character offset of the next statement in the current SQL text. */
   #from = 0;
+  /** How many positional parameter values the current SQL text has consumed. */
   #used = 0;
-  /** Length of the results before the current SQL text. */
+  /** The number of result bytes that were written before the current SQL text started. */
   #length = 0;
   /** The last point from which another connection can resume the request. */
-  #safe: Safe | null = null;
-  /** Where the client's transaction began: the SQL text's index, and the result length then. */
+  #resumePoint: ResumePoint | null = null;
+  /**
+   * Where the client's open transaction began, or null if none is open. `text` is the index of the
+   * SQL text that began it, and `length` is the number of result bytes written before that text.
+   */
   #opened: { readonly text: number; readonly length: number } | null;
   #isStopped = false;
 
@@ -86,11 +92,11 @@ export class Request {
     this.#executor = new Executor(session, work, limits, this.#writer);
     this.#outcomes = new Outcomes(from?.unsuccessful ?? []);
     this.#timings = format.timings;
-    this.#isOne = work.mode === 'write' ? work.transaction : work.statements.length > 1;
-    const isOpen = session.connection.inTransaction || session.isLost;
+    this.#isAtomic = work.mode === 'write' ? work.transaction : work.statements.length > 1;
+    const isOpen = session.connection.inTransaction || session.isAborted;
     this.#opened = isOpen ? EARLIER : null;
     if (from !== null) this.#resume(from);
-    else if (work.rights !== undefined && !isOpen) session.forgetNumbers();
+    else if (work.rights !== undefined && !isOpen) session.resetCounters();
     this.#start = this.#here().place;
   }
 
@@ -112,14 +118,17 @@ export class Request {
     this.#from = place.from;
     this.#used = place.used;
     this.#writer.resume(results);
-    if (this.#work.mode === 'write') this.#session.recall(numbers);
+    if (this.#work.mode === 'write') this.#session.restoreCounters(numbers);
     if (settings === null) return;
     this.#session.set(settings);
     this.#executor.settings = settings;
   }
 
   #giveUp(): Unfinished {
-    const { length, numbers, place } = must(this.#safe, () => 'The request has no resume point');
+    const { length, numbers, place } = must(
+      this.#resumePoint,
+      () => 'The request has no resume point',
+    );
     this.#session.rollback();
     this.#writer.rewind(length);
     const results = this.#writer.finish().slice();
@@ -128,7 +137,7 @@ export class Request {
     return { kind: 'unfinished', place, results, numbers, unsuccessful, settings };
   }
 
-  #here(): Safe {
+  #here(): ResumePoint {
     return {
       place: { text: this.#text, from: this.#from, used: this.#used },
       length: this.#length,
@@ -138,9 +147,9 @@ export class Request {
 
   #runAll(): void {
     const { statements } = this.#work;
-    if (this.#isOne) {
+    if (this.#isAtomic) {
       this.#length = this.#writer.length;
-      this.#safe = this.#here();
+      this.#resumePoint = this.#here();
       this.#session.begin();
     }
     for (const given of this.#text === 0 ? statements : statements.slice(this.#text)) {
@@ -167,7 +176,8 @@ export class Request {
   }
 
   /**
-   * Runs all statements of one SQL text. The result is that of the last one, or the first error.
+   * Runs the statements of one SQL text until one fails. Writes a single result for the whole text,
+   * which is either the error or the result of the last statement.
    */
   #runText(given: Statement): void {
     const { guard } = this.#session;
@@ -195,7 +205,7 @@ export class Request {
   /** Prepares the next statement of `sql`. Returns null if none is left. */
   #next(sql: string): Compiled | null {
     const { budget } = this.#limits;
-    if (!this.#isOne && this.#opened === null) this.#safe = this.#here();
+    if (!this.#isAtomic && this.#opened === null) this.#resumePoint = this.#here();
     if (budget !== null) {
       if (sql.length > SHORT_TEXT_LENGTH) throw new OverBudget();
       if (this.#from === 0) this.#session.watch.countStatement(budget);
@@ -218,7 +228,7 @@ export class Request {
       this.#execute(renewed, given);
     }
     this.#from = compiled.end;
-    if (this.#isOne || compiled.isRead) return;
+    if (this.#isAtomic || compiled.isRead) return;
     if (!this.#session.connection.inTransaction) this.#opened = null;
     else this.#opened ??= { text: this.#text, length: this.#length };
   }
@@ -235,8 +245,8 @@ export class Request {
   }
 
   /**
-   * Prepares the current statement again for the current schema. Returns null if a stale schema was
-   * not the reason for its failure.
+   * Prepares the current statement again if it failed because the schema had changed. Returns null
+   * if it failed for another reason.
    */
   #renew(sql: string): Compiled | null {
     const { guard, statements } = this.#session;
@@ -255,7 +265,7 @@ export class Request {
     this.#writer.error(failure, isRead || (this.#work.rows && compiled?.isRead === true));
     if (isRead) return;
     this.#session.countChanges();
-    if (this.#isOne) {
+    if (this.#isAtomic) {
       this.#isStopped = true;
       return;
     }
@@ -263,7 +273,7 @@ export class Request {
     const isCommit = isForeignKey && compiled !== null && compiled.control !== null;
     if (isCommit || this.#opened?.text === this.#text) this.#session.rollback();
     else if (this.#opened !== null && !this.#session.connection.inTransaction) {
-      this.#session.isLost = true;
+      this.#session.isAborted = true;
       return;
     }
     if (!this.#session.connection.inTransaction) this.#opened = null;
@@ -272,11 +282,12 @@ export class Request {
   #end(): void {
     const { connection } = this.#session;
     if (this.#opened !== null) this.#endOpen(this.#opened);
-    if (!this.#isOne || !connection.inTransaction) return;
+    if (!this.#isAtomic || !connection.inTransaction) return;
     try {
       if (!this.#isStopped) this.#session.commit(this.#limits);
     } catch (cause) {
-      // A deferred foreign key failed. Report it as the error of the last statement.
+      // The commit failed, for example on a deferred foreign key. Replace the result of the last
+      // statement with this error.
       this.#writer.rewind(this.#length);
       this.#writer.error(describeFailure(cause, this.#session, this.#limits.budget), false);
     }
@@ -287,16 +298,17 @@ export class Request {
   #endOpen({ length, text }: { readonly length: number; readonly text: number }): void {
     const { budget } = this.#limits;
     if (this.#work.mayStayOpen === true) {
-      // A transaction that stays open must run on a dedicated connection from its start.
-      const place = this.#safe?.place ?? this.#start;
+      // A transaction may stay open only on a worker thread, and only if nothing ran there before
+      // its BEGIN. Otherwise roll it back, so that the caller resumes the request at the BEGIN.
+      const place = this.#resumePoint?.place ?? this.#start;
       const isFirst = place.text === this.#start.text && place.from === this.#start.from;
       if (budget !== null || !isFirst) throw new OverBudget();
       return;
     }
     this.#opened = null;
-    const { isLost } = this.#session;
+    const { isAborted } = this.#session;
     this.#session.rollback();
-    if (isLost) return;
+    if (isAborted) return;
     this.#writer.rewind(length);
     this.#writer.error(LEFT_OPEN, false);
     for (let next = text + 1; next < this.#text; next++) this.#writer.error(WAS_OPEN, false);

@@ -11,7 +11,7 @@ function withTable(...more: readonly Said[]): Client {
   return client;
 }
 
-test('run() returns one result for each text, that of its last statement', () => {
+test('run() returns only the result of the last statement of each SQL text', () => {
   const client = new Client();
   assert.deepEqual(
     client.run(['CREATE TABLE t(a); INSERT INTO t VALUES (1), (2); ; -- end\n', ' ;; ', '']),
@@ -32,7 +32,7 @@ test('run() returns one result for each text, that of its last statement', () =>
   ]);
 });
 
-test('run() ends a text at its first error and rolls back what it began', () => {
+test('run() stops an SQL text at its first error, and rolls back a transaction it began', () => {
   const client = new Client();
   client.run(['CREATE TABLE old(a)', 'INSERT INTO old VALUES (NULL)']);
   const copy = 'CREATE TABLE new(a NOT NULL); INSERT INTO new SELECT a FROM old; DROP TABLE old';
@@ -47,18 +47,25 @@ test('run() ends a text at its first error and rolls back what it began', () => 
 
 test('run() keeps statements before an error, unless the request is a transaction', () => {
   const client = withTable();
-  const said = ['INSERT INTO t(a) VALUES (1)', 'INSERT INTO t(a) VALUES (1)', 'DELETE FROM t'];
+  const statements = [
+    'INSERT INTO t(a) VALUES (1)',
+    'INSERT INTO t(a) VALUES (1)',
+    'DELETE FROM t',
+  ];
   const error = { error: 'UNIQUE constraint failed: t.a' };
-  assert.deepEqual(client.run(said.slice(0, 2)), [{ last_insert_id: 1, rows_affected: 1 }, error]);
-  assert.deepEqual(client.run(['INSERT INTO t(a) VALUES (2)', ...said], { transaction: true }), [
-    { last_insert_id: 2, rows_affected: 1 },
+  assert.deepEqual(client.run(statements.slice(0, 2)), [
+    { last_insert_id: 1, rows_affected: 1 },
     error,
   ]);
+  assert.deepEqual(
+    client.run(['INSERT INTO t(a) VALUES (2)', ...statements], { transaction: true }),
+    [{ last_insert_id: 2, rows_affected: 1 }, error],
+  );
   assert.deepEqual(client.rows('SELECT a FROM t'), [[1]]);
   assert.deepEqual(client.run([], { transaction: true }), []);
 });
 
-test('run() repeats the counters of the last write for statements that write no rows', () => {
+test('run() reports the previous rowid and change count for statements that write no rows', () => {
   const client = withTable("INSERT INTO t(a) VALUES ('x'), ('y')");
   const stale = { last_insert_id: 2, rows_affected: 2 };
   assert.deepEqual(client.run(['DROP TABLE IF EXISTS nope', 'PRAGMA user_version = 3']), [
@@ -84,7 +91,7 @@ test('run() returns rows of reads on request, and always for RETURNING and EXPLA
   ]);
 });
 
-test('run() shows columns as they are after a change of the schema', () => {
+test('run() returns the new columns after a schema change', () => {
   const client = withTable("INSERT INTO t(a) VALUES ('x')");
   const columns = (): unknown => {
     const results = client.run(['SELECT * FROM t', 'PRAGMA table_info(t)'], { rows: true });
@@ -103,12 +110,12 @@ test('run() shows columns as they are after a change of the schema', () => {
   ]);
 });
 
-test('run() shows how long each text took when asked', () => {
+test('run() reports the duration of each SQL text when timings are requested', () => {
   const client = new Client();
   client.tickMs = 500;
-  const said = ['CREATE TABLE t(a)', 'SELECT 1 AS a'];
-  const results = client.run(said, { rows: true, timings: true }) as { time: number }[];
-  // Do not depend on how often the clock is read.
+  const statements = ['CREATE TABLE t(a)', 'SELECT 1 AS a'];
+  const results = client.run(statements, { rows: true, timings: true }) as { time: number }[];
+  // The fake clock advances by 0.5 s per reading, so accept any positive multiple of that.
   assert(results.every(({ time }) => time >= 0.5 && time % 0.5 === 0));
   const untimed = results.map((result) => ({ ...result, time: 0 }));
   assert.deepEqual(untimed, [
@@ -119,11 +126,11 @@ test('run() shows how long each text took when asked', () => {
 
 test('run() takes linear time for 16,000 results in one request', (t) => {
   const client = new Client();
-  const said = Array.from({ length: 16_000 }, () => 'SELECT 1 AS a');
+  const statements = Array.from({ length: 16_000 }, () => 'SELECT 1 AS a');
   const typedArray = Object.getPrototypeOf(Uint8Array.prototype) as Uint8Array;
   const { mock } = t.mock.method(typedArray, 'set');
   const startedAt = performance.now();
-  const outcome = client.try(said, { mode: 'read' });
+  const outcome = client.try(statements, { mode: 'read' });
   // This takes about 20 ms. An earlier, quadratic implementation took 19 s.
   assert.ok(performance.now() - startedAt < 5_000);
   const copied = mock.calls.reduce((sum, { arguments: [from] }) => sum + from.length, 0);
@@ -169,16 +176,19 @@ test('run() rejects a write in a read request, with the same message as rqlite',
 
 test('run() limits the memory of cached prepared statements', () => {
   const client = new Client(undefined, 2 ** 24);
-  const said = Array.from({ length: 500 }, (_, at) => `SELECT ${at}${' + abs(1)'.repeat(200)}`);
-  const results = client.run([...said, ...said.slice(-10)]);
+  const statements = Array.from(
+    { length: 500 },
+    (_, at) => `SELECT ${at}${' + abs(1)'.repeat(200)}`,
+  );
+  const results = client.run([...statements, ...statements.slice(-10)]);
   assert.deepEqual(new Set(results.map((result) => JSON.stringify(result))), new Set(['{}']));
 });
 
-test('onlyReads() is true when every statement of every text reads', () => {
+test('onlyReads() is true only if every statement is known to be read-only', () => {
   const client = withTable();
-  const reads = (...said: readonly string[]): boolean =>
+  const reads = (...statements: readonly string[]): boolean =>
     client.runner.onlyReads(
-      said.map((sql) => ({ sql, positional: [], named: [] })),
+      statements.map((sql) => ({ sql, positional: [], named: [] })),
       DEFAULT_LIMITS,
     );
   for (let round = 0; round < 2; round++) {

@@ -7,7 +7,7 @@ import { Session } from './session.ts';
 import { SHORT_TEXT_LENGTH } from './statements.ts';
 import type { Done, Limits, Settings, Unfinished, Work } from './work.ts';
 
-/** Fixed cost of preparing a statement, expressed in characters of SQL. */
+/** The fixed overhead of preparing a statement counts as this many extra characters of SQL. */
 const STATEMENT_LENGTH = 20;
 
 /**
@@ -42,10 +42,12 @@ export class Runner {
   }
 
   /**
-   * Runs a request, or resumes it at `from`; resuming does not change the results. Statement errors
-   * are returned as results. Continues any transaction that the last request left open.
+   * Runs a request, or resumes an unfinished one at `from`. A resumed request has the same results
+   * as an uninterrupted one. Statement errors are returned as results. If the previous request left
+   * a transaction open, this request runs inside it.
    *
-   * @throws when storage failed: the connection must be closed, and its last changes are unknown
+   * @throws if the storage fails. The caller must then close the connection, and cannot know
+   *   whether the latest changes were written.
    */
   run(work: Work, limits: Limits, from: Unfinished | null = null): Done | Unfinished {
     this.#session.enter(limits.budget, work.rights ?? null);

@@ -12,7 +12,10 @@ const NAMES = `
           WHERE schema = 'main' AND type = 'shadow')))
   FROM sqlite_schema`;
 
-/** Runs the internal query `sql` and returns its first value as text; empty for NULL or no row. */
+/**
+ * Runs the internal query `sql`, and returns the first column of its first row as text. Returns an
+ * empty string if the value is NULL or there is no row.
+ */
 export function textFrom(connection: Connection, sql: string): string {
   const { statement } = connection.prepare(sql);
   if (statement === null) return '';

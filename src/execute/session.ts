@@ -6,14 +6,14 @@ import { Guard } from './guard.ts';
 import { textFrom } from './schema.ts';
 import { Statements } from './statements.ts';
 import { Watch } from './watch.ts';
-import { type Budget, type Limits, NO_CHANGES, type Numbers, type Settings } from './work.ts';
+import { type Budget, type Limits, NO_CHANGES, type Counters, type Settings } from './work.ts';
 
-/** SQLITE_LIMIT_LENGTH: bytes of a text, a blob or a row. */
+/** SQLITE_LIMIT_LENGTH, the ID of SQLite's limit on the size of a text, blob or row. */
 const LIMIT_LENGTH = 0;
 
 /**
- * Generates SQL that drops all temporary objects, including SQLite's internal ones, by changing
- * `temp_store` and changing it back.
+ * A query that returns the SQL for dropping all temporary objects. SQLite drops them whenever
+ * `temp_store` changes, so the SQL changes that setting and then restores it.
  */
 const SELECT_DROP = `
   SELECT format('PRAGMA temp_store = %d; PRAGMA temp_store = %d',
@@ -32,9 +32,9 @@ export class Session {
   /** A monotonic clock in milliseconds, for measuring durations. */
   readonly now: () => number;
   /** Set when an error has aborted the client's transaction; the client must send ROLLBACK. */
-  isLost = false;
+  isAborted = false;
   /** Last inserted rowid and change count after the most recent client write. */
-  numbers: Numbers = NO_CHANGES;
+  numbers: Counters = NO_CHANGES;
   /** Records changed rows; null if recording is off. */
   readonly recorder: ChangeRecorder | null;
   /** Maximum size of a text, blob or row. */
@@ -66,23 +66,27 @@ export class Session {
     return this.#settings;
   }
 
-  /** Applies `change`. Returns false if nothing changed, so prepared statements stay valid. */
+  /**
+   * Applies `change` to the connection's settings, and returns whether any setting changed.
+   * Unchanged settings are not set again, because that would invalidate the prepared statements.
+   */
   set(change: Partial<Settings>): boolean {
     const { foreignKeys, recursiveTriggers } = this.#settings;
     const settings = { ...this.#settings, ...change };
-    const isNew = settings.foreignKeys !== foreignKeys;
-    const isOther = settings.recursiveTriggers !== recursiveTriggers;
-    if (isNew) this.#pragma('foreign_keys', settings.foreignKeys);
-    if (isOther) this.#pragma('recursive_triggers', settings.recursiveTriggers);
+    const changesKeys = settings.foreignKeys !== foreignKeys;
+    const changesTriggers = settings.recursiveTriggers !== recursiveTriggers;
+    if (changesKeys) this.#pragma('foreign_keys', settings.foreignKeys);
+    if (changesTriggers) this.#pragma('recursive_triggers', settings.recursiveTriggers);
     this.#settings = settings;
-    return isNew || isOther;
+    return changesKeys || changesTriggers;
   }
 
   /** Starts a request, with an optional budget and the client's table rights. */
   enter(budget: Budget | null, rights: TableRights | null): void {
     this.watch.reset(budget);
     this.guard.rights = rights;
-    // Avoid re-prepares: each would move the request to a worker or need a new rights check.
+    // By default, SQLite re-prepares some statements for each new parameter value. Turn that off if
+    // there is a budget or table rights, because a re-prepared statement must be checked again.
     this.connection.hasFixedPlans = budget !== null || rights !== null;
     this.limitValues(budget?.valueBytesMax ?? this.valueBytesMax);
   }
@@ -99,7 +103,8 @@ export class Session {
   }
 
   /**
-   * Commits within the statement time limit, since FTS5 may merge its whole index at commit.
+   * Commits the transaction. The statement time limit applies, because a commit can be slow when
+   * FTS5 merges its whole index.
    *
    * @throws {SqliteError} if a deferred foreign key is violated; the transaction then stays open
    */
@@ -115,18 +120,18 @@ export class Session {
 
   /** Rolls back the open transaction, unless SQLite has already done so. */
   rollback(): void {
-    this.isLost = false;
+    this.isAborted = false;
     if (!this.connection.inTransaction) return;
     this.connection.exec('ROLLBACK');
     this.recorder?.rollback();
   }
 
-  /** Notes that the request creates a temporary object, which `leave` must drop. */
+  /** Notes that the request creates a temporary object, which is dropped when the request ends. */
   willCreateTemporary(): void {
     this.#hasTemporary = true;
   }
 
-  /** Sets a PRAGMA for this request only; `leave` turns it off again. */
+  /** Sets a PRAGMA until the end of the current request. */
   setForRequest(name: string, isOn: boolean): void {
     this.#pragma(name, isOn);
     this.#pragmas.add(name);
@@ -145,15 +150,17 @@ export class Session {
     this.connection.exec(textFrom(this.connection, SELECT_DROP));
   }
 
-  /** Updates `numbers` from the connection after a write has succeeded or failed. */
-  countChanges(): Numbers {
+  /**
+   * Saves and returns the last rowid and change count. Call after every write, even a failed one.
+   */
+  countChanges(): Counters {
     const { changes, lastInsertRowid } = this.connection;
     this.numbers = { changes, lastInsertRowid };
     return this.numbers;
   }
 
   /** Restores the values that `last_insert_rowid()` and `changes()` had on another connection. */
-  recall(numbers: Numbers): void {
+  restoreCounters(numbers: Counters): void {
     this.numbers = numbers;
     this.connection.exec(`
       CREATE TEMP TABLE counted(n);
@@ -164,7 +171,7 @@ export class Session {
   }
 
   /** Resets the counters, so that a restricted client cannot see another client's last rowid. */
-  forgetNumbers(): void {
+  resetCounters(): void {
     this.numbers = NO_CHANGES;
     this.connection.lastInsertRowid = 0n;
   }

@@ -2,7 +2,7 @@ import { HASHED_LENGTH_MAX } from '../base/bytes.ts';
 import type { Connection, Prepared } from '../engine/connection.ts';
 import { RESULT, SqliteError } from '../engine/errors.ts';
 import type { Statement } from '../engine/statement.ts';
-import { harmlessBytes } from './cost.ts';
+import { safeValueBytes } from './cost.ts';
 import { type Guard, NOTHING_OBSERVED, type Observed } from './guard.ts';
 import { schemaOf, textFrom } from './schema.ts';
 
@@ -12,7 +12,7 @@ import { schemaOf, textFrom } from './schema.ts';
  */
 const BYTES_MAX = 8_388_608;
 
-/** Longer SQL takes milliseconds to prepare, which is too long for the main thread. */
+/** Maximum length of SQL that is prepared on the main thread. Longer SQL takes milliseconds. */
 export const SHORT_TEXT_LENGTH = 20_000;
 
 /** One prepared statement from a client's SQL text. */
@@ -22,15 +22,19 @@ export interface Compiled extends Readonly<Observed> {
   readonly end: number;
   /** Whether the statement is read-only, and so can run on any connection. */
   readonly isRead: boolean;
-  /** Largest value size at which the statement can be interrupted in time; 0 if there is none. */
+  /**
+   * The size of the largest text or blob that the statement may process on the main thread. If 0,
+   * the statement must always run on a worker thread.
+   */
   readonly valueBytesMax: number;
   /** Memory that the statement takes in the cache; 0 if it is not cached. */
   readonly bytes: number;
 }
 
 /**
- * Prepares client statements, and caches those whose SQL text has only one statement. The cache has
- * two generations; when the recent one reaches half the limit, the older one is dropped.
+ * Prepares client statements, and caches those whose SQL text has only one statement. The cache
+ * consists of a recent and an older generation. When the recent generation reaches half the memory
+ * limit, it replaces the older one, whose statements are freed.
  */
 export class Statements {
   readonly #connection: Connection;
@@ -45,13 +49,13 @@ export class Statements {
   }
 
   /**
-   * The statement of `sql` that begins at the character `from`; null when only blanks and comments
-   * are left. Call `release` after use.
+   * Returns the prepared statement that starts at offset `from` of `sql`, or null if only white
+   * space and comments are left. Call `release` after use.
    *
-   * @throws {SqliteError}
+   * @throws {SqliteError} if the statement is invalid, or the client may not run it
    */
   get(sql: string, from: number): Compiled | null {
-    if (this.#guard.rights !== null) return this.#compileForSome(sql, from);
+    if (this.#guard.rights !== null) return this.#compileRestricted(sql, from);
     if (from > 0) return this.#compile(sql, from);
     const recent = this.#recent.get(sql);
     if (recent !== undefined) return recent;
@@ -98,19 +102,28 @@ export class Statements {
     }
   }
 
-  /** Bypasses the cache for a restricted client: cached statements had no rights check. */
-  #compileForSome(sql: string, from: number): Compiled | null {
+  /**
+   * Prepares a statement for a client with per-table rights. The cache is not used, because rights
+   * are checked only while a statement is being prepared.
+   */
+  #compileRestricted(sql: string, from: number): Compiled | null {
     if (from === 0) this.#guard.checkText(sql);
     this.#refreshSchema();
     return this.#compile(sql, from);
   }
 
-  /** Runs a dummy query, because SQLite notices outside schema changes only during execution. */
+  /**
+   * Reloads the schema if another connection has changed it. SQLite checks for such changes only
+   * when it executes a statement, so this runs a dummy query.
+   */
   #refreshSchema(): void {
     this.#guard.asOwner(() => textFrom(this.#connection, 'SELECT 1 FROM sqlite_schema LIMIT 1'));
   }
 
-  /** Retries a failed ALTER TABLE, which SQLite may have rejected because of a stale schema. */
+  /**
+   * Prepares a statement. If an ALTER TABLE fails, reloads the schema and tries once more, because
+   * SQLite may have checked the statement against an outdated schema.
+   */
   #prepareCurrent(sql: string, from: number): { result: Prepared; observed: Observed } {
     try {
       return this.#prepare(sql, from);
@@ -126,14 +139,14 @@ export class Statements {
     const nul = from === 0 ? sql.indexOf('\0') : -1;
     // SQLite would silently ignore everything after the NUL.
     if (nul >= 0) {
-      const remedy = 'pass the value as a parameter, or write it with char(0)';
-      const message = `Cannot execute a statement with a NUL character at offset ${nul}: ${remedy}`;
+      const remedy = 'Pass the value as a parameter, or write the character as char(0)';
+      const message = `Cannot execute a statement with a NUL character at offset ${nul}. ${remedy}`;
       throw new SqliteError(RESULT.error, message);
     }
     const { result, observed } = this.#prepareCurrent(sql, from);
     const { end, statement } = result;
     if (statement === null) return null;
-    // EXPLAIN does not execute the statement.
+    // EXPLAIN does not execute the statement, so ignore the effects that the authorizer saw.
     const done = statement.isExplain ? NOTHING_OBSERVED : observed;
     const { control, pragma } = done;
     if (pragma?.kind === 'answer') {
@@ -150,7 +163,7 @@ export class Statements {
       statement,
       end: isAlone ? sql.length : end,
       isRead: statement.isExplain || (statement.isReadOnly && !isChange),
-      valueBytesMax: harmlessBytes(statement.program),
+      valueBytesMax: safeValueBytes(statement.program),
       // PRAGMAs are never cached, because SQLite executes parts of them while preparing.
       bytes: isKept ? statement.heapBytes + 2 * sql.length : 0,
     };
@@ -159,7 +172,7 @@ export class Statements {
   /** Prepares a statement, enforcing the client's table rights. */
   #prepare(sql: string, from: number): { result: Prepared; observed: Observed } {
     const prepared = this.#prepareAndCheck(sql, from);
-    if (!this.#guard.usesOthers) return prepared;
+    if (!this.#guard.usesForbiddenTables) return prepared;
     prepared.result.statement?.finalize();
     this.#connection.takesDoubleQuotedTexts = false;
     try {

@@ -1,6 +1,7 @@
 /**
- * Runs random statements as a restricted client on two databases that differ only in forbidden
- * data. The responses must match. SQLite's authorizer has gaps, and new releases may add more.
+ * Runs random statements as a restricted client on two databases that differ only in data that the
+ * client may not read. Any difference between the responses is a leak. This finds table accesses
+ * that SQLite does not report to the authorizer, including those in future releases.
  */
 
 import assert from 'node:assert/strict';
@@ -82,7 +83,7 @@ const GRAMMAR: Readonly<Record<string, readonly string[]>> = {
     "'a'",
     'id = 1',
     'max(n)',
-    // Fails for the rows that have this text.
+    // Raises an integer overflow on a row with the secret text, which would reveal that row.
     "CASE text WHEN 'xyzzy' THEN abs(-9223372036854775808) ELSE 1 END",
     "text || 'x'",
     'CASE id WHEN 1 THEN n END',
@@ -122,12 +123,12 @@ test('a client with rights on some tables learns nothing about the others', () =
   for (let count = 0; count < STATEMENTS; count++) {
     const sql = statementFrom(random);
     const options: Options = { rights: RIGHTS, rows: true, errorCodes: true };
-    const [said, expected] = [one, other].map((client) => {
+    const [actual, expected] = [one, other].map((client) => {
       // Remove the memory addresses of virtual tables from EXPLAIN output.
       return JSON.stringify(client.run([sql], options)).replaceAll(/vtab:\w+/g, 'vtab');
     });
-    assert.equal(said, expected, sql);
-    if (said?.includes('"error"') === false) successes++;
+    assert.equal(actual, expected, sql);
+    if (actual?.includes('"error"') === false) successes++;
   }
   assert.deepEqual(one.rows('SELECT text FROM secret'), [['a'], ['xyzzy']]);
   assert.ok(successes > STATEMENTS / 10, String(successes));

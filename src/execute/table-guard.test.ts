@@ -35,7 +35,7 @@ function client(): Client {
   return client;
 }
 
-function say(client: Client, sql: string, rights: TableRights, options: Options = {}): string {
+function runAs(client: Client, sql: string, rights: TableRights, options: Options = {}): string {
   return JSON.stringify(client.run([sql], { rights, rows: true, ...options }));
 }
 
@@ -118,23 +118,23 @@ const REFUSED = [
 ];
 
 test('a client with rights on some tables cannot access the others', () => {
-  const everybody = client();
+  const shared = client();
   const rights = { reads: ['City'], writes: [] };
   for (const mode of ['write', 'read'] as const)
     for (const sql of REFUSED) {
-      const said = say(everybody, sql, rights, { mode });
-      assert.match(said, DENIED, sql);
-      assert.doesNotMatch(said, /xyzzy|secret/, sql);
-      const described = say(everybody, sql, rights, { mode, describes: true });
+      const response = runAs(shared, sql, rights, { mode });
+      assert.match(response, DENIED, sql);
+      assert.doesNotMatch(response, /xyzzy|secret/, sql);
+      const described = runAs(shared, sql, rights, { mode, describes: true });
       assert.match(described, sql.includes('pragma_') ? /"cid"|"seq"|"schema"/ : DENIED, sql);
     }
   for (const sql of ['VACUUM', 'CREATE VIRTUAL TABLE x USING fts5(a)'])
-    assert.match(say(everybody, sql, rights), /error/);
-  assert.match(say(everybody, 'SELECT FROM', rights), /syntax error/);
+    assert.match(runAs(shared, sql, rights), /error/);
+  assert.match(runAs(shared, 'SELECT FROM', rights), /syntax error/);
 });
 
 test('a restricted client can use the tables that it has rights for', () => {
-  const everybody = client();
+  const shared = client();
   const rights = { reads: ['city', 'numbers', 'docs'], writes: ['city', 'docs'] };
   const allowed = [
     'SELECT * FROM city',
@@ -160,15 +160,15 @@ test('a restricted client can use the tables that it has rights for', () => {
     'CREATE TEMP TABLE t AS SELECT * FROM city; SELECT count(*) FROM t; DROP TABLE t',
     'BEGIN; DELETE FROM city; COMMIT',
   ];
-  for (const sql of allowed) assert.doesNotMatch(say(everybody, sql, rights), /error/, sql);
+  for (const sql of allowed) assert.doesNotMatch(runAs(shared, sql, rights), /error/, sql);
   // A trigger wrote to the table `log`, although the client has no rights on it.
-  assert.deepEqual(everybody.rows('SELECT word FROM log'), [['xyzzy']]);
-  assert.deepEqual(everybody.rows('PRAGMA foreign_keys'), [[0]]);
+  assert.deepEqual(shared.rows('SELECT word FROM log'), [['xyzzy']]);
+  assert.deepEqual(shared.rows('PRAGMA foreign_keys'), [[0]]);
   const reader = { reads: null, writes: [] };
   for (const sql of ['SELECT * FROM secret', 'SELECT * FROM sqlite_schema', 'PRAGMA table_list'])
-    assert.doesNotMatch(say(everybody, sql, reader), /error/, sql);
+    assert.doesNotMatch(runAs(shared, sql, reader), /error/, sql);
   for (const sql of ['DELETE FROM secret', 'CREATE TABLE x(a)', 'PRAGMA user_version = 1'])
-    assert.match(say(everybody, sql, reader), DENIED, sql);
+    assert.match(runAs(shared, sql, reader), DENIED, sql);
 });
 
 /** Statements to reject for a client with rights on `towns`, a view of `city` with triggers. */
@@ -180,19 +180,19 @@ const REFUSED_BEHIND_VIEW = [
   'INSERT INTO towns VALUES (1, 2) RETURNING (SELECT word FROM secret)',
 ];
 
-test('a client that may change the rows of a view gets nothing else through its triggers', () => {
-  const everybody = client();
+test('the triggers of a writable view do not let a client read forbidden tables', () => {
+  const shared = client();
   const rights = { reads: ['towns'], writes: ['towns'] };
-  for (const sql of REFUSED_BEHIND_VIEW) assert.match(say(everybody, sql, rights), DENIED, sql);
+  for (const sql of REFUSED_BEHIND_VIEW) assert.match(runAs(shared, sql, rights), DENIED, sql);
   const reader = { reads: ['towns', 'city'], writes: ['towns'] };
-  for (const sql of REFUSED_BEHIND_VIEW) assert.match(say(everybody, sql, reader), DENIED, sql);
-  const renamed = say(everybody, "UPDATE towns SET name = 'Bergen' WHERE id = 1", reader);
+  for (const sql of REFUSED_BEHIND_VIEW) assert.match(runAs(shared, sql, reader), DENIED, sql);
+  const renamed = runAs(shared, "UPDATE towns SET name = 'Bergen' WHERE id = 1", reader);
   assert.doesNotMatch(renamed, /error/);
-  assert.deepEqual(everybody.rows('SELECT name FROM city'), [['Bergen']]);
+  assert.deepEqual(shared.rows('SELECT name FROM city'), [['Bergen']]);
 });
 
 test('conflict clauses cannot affect other tables through triggers', () => {
-  const everybody = client();
+  const shared = client();
   const rights = { reads: ['city'], writes: ['city'] };
   const statements = [
     "INSERT OR REPLACE INTO city VALUES (7, 'Bergen')",
@@ -200,14 +200,14 @@ test('conflict clauses cannot affect other tables through triggers', () => {
     "REPLACE INTO city VALUES (7, 'Bergen')",
     "INSERT INTO city VALUES (7, 'Bergen') ON CONFLICT DO UPDATE SET name = 'x'",
   ];
-  for (const sql of statements) assert.match(say(everybody, sql, rights), DENIED, sql);
-  everybody.run(['DROP TRIGGER noted']);
-  for (const sql of statements) assert.doesNotMatch(say(everybody, sql, rights), /error/, sql);
+  for (const sql of statements) assert.match(runAs(shared, sql, rights), DENIED, sql);
+  shared.run(['DROP TRIGGER noted']);
+  for (const sql of statements) assert.doesNotMatch(runAs(shared, sql, rights), /error/, sql);
 });
 
 test('results do not reveal whether a trigger changed a forbidden table', () => {
-  const everybody = client();
-  everybody.run([
+  const shared = client();
+  shared.run([
     'CREATE VIEW door AS SELECT 1 AS word',
     `CREATE TRIGGER knock INSTEAD OF INSERT ON door BEGIN
        UPDATE secret SET id = id WHERE word = new.word; END`,
@@ -215,39 +215,39 @@ test('results do not reveal whether a trigger changed a forbidden table', () => 
   const rights = { reads: ['door'], writes: ['door'] };
   const knock = (word: string): string => {
     const options = { protocol: 'hrana', mode: 'write' } as const;
-    const outcome = everybody.try([`INSERT INTO door VALUES ('${word}')`], { rights, ...options });
+    const outcome = shared.try([`INSERT INTO door VALUES ('${word}')`], { rights, ...options });
     return Buffer.from(outcome.results).toString('hex');
   };
   assert.equal(knock('xyzzy'), knock('nope!'));
 });
 
-test('LIKE and GLOB take parameters', () => {
-  const everybody = client();
-  everybody.run(['CREATE INDEX city_name ON city(name COLLATE NOCASE)']);
+test('a restricted client can pass a LIKE pattern as a parameter', () => {
+  const shared = client();
+  shared.run(['CREATE INDEX city_name ON city(name COLLATE NOCASE)']);
   const rights = { reads: ['city'], writes: [] };
-  const said = everybody.run([['SELECT id FROM city WHERE name LIKE ?', 'o%']], {
+  const response = shared.run([['SELECT id FROM city WHERE name LIKE ?', 'o%']], {
     rights,
     rows: true,
   });
-  assert.match(JSON.stringify(said), /"values":\[\[1\]\]/);
+  assert.match(JSON.stringify(response), /"values":\[\[1\]\]/);
 });
 
 test('a restricted client cannot see the definition of a view or trigger', () => {
-  const everybody = client();
+  const shared = client();
   const rights = { reads: ['city', 'numbers'], writes: ['city'] };
   for (const sql of ['SELECT * FROM numbers', 'INSERT INTO city(name) VALUES (1)']) {
-    assert.match(say(everybody, `EXPLAIN ${sql}`, rights), DENIED, sql);
-    assert.match(say(everybody, `EXPLAIN QUERY PLAN ${sql}`, rights), DENIED, sql);
+    assert.match(runAs(shared, `EXPLAIN ${sql}`, rights), DENIED, sql);
+    assert.match(runAs(shared, `EXPLAIN QUERY PLAN ${sql}`, rights), DENIED, sql);
   }
-  assert.match(say(everybody, 'EXPLAIN QUERY PLAN SELECT * FROM city', rights), /SCAN city/);
+  assert.match(runAs(shared, 'EXPLAIN QUERY PLAN SELECT * FROM city', rights), /SCAN city/);
   const qualified = { qualifiedColumns: true };
-  assert.match(say(everybody, 'SELECT id FROM numbers', rights, qualified), /"columns":\["id"\]/);
-  assert.match(say(everybody, 'SELECT id FROM city', rights, qualified), /\["city.id"\]/);
+  assert.match(runAs(shared, 'SELECT id FROM numbers', rights, qualified), /"columns":\["id"\]/);
+  assert.match(runAs(shared, 'SELECT id FROM city', rights, qualified), /\["city.id"\]/);
 });
 
-test('a condition of the client sees only the rows that a view shows', () => {
-  const everybody = client();
-  everybody.run([
+test("a client's WHERE clause is never evaluated on rows that a view hides", () => {
+  const shared = client();
+  shared.run([
     'CREATE TABLE ranked(id INTEGER PRIMARY KEY, word TEXT, level INT)',
     "INSERT INTO ranked VALUES (1, 'xyzzy', 1), (2, 'plugh', 9)",
     'CREATE INDEX ranked_word ON ranked(word)',
@@ -256,13 +256,13 @@ test('a condition of the client sees only the rows that a view shows', () => {
   const guess = (word: string): string =>
     `SELECT id FROM low WHERE word > '' AND CASE word WHEN '${word}' THEN abs(-1 << 63) ELSE 1 END`;
   const reader = { reads: ['low'], writes: [] };
-  assert.match(say(everybody, guess('xyzzy'), reader), /integer overflow/);
-  assert.doesNotMatch(say(everybody, guess('plugh'), reader), /error/);
+  assert.match(runAs(shared, guess('xyzzy'), reader), /integer overflow/);
+  assert.doesNotMatch(runAs(shared, guess('plugh'), reader), /error/);
 });
 
 test('a client cannot substitute a column for a double-quoted string in a view', () => {
-  const everybody = client();
-  everybody.run([
+  const shared = client();
+  shared.run([
     'CREATE TABLE person(id INTEGER PRIMARY KEY, doc TEXT, state TEXT)',
     `INSERT INTO person VALUES (1, '{"name":"Ann"}', 'active'), (2, '{"name":"xyzzy"}', 'gone')`,
     'CREATE VIEW people AS SELECT id FROM person WHERE state = "active"',
@@ -270,13 +270,13 @@ test('a client cannot substitute a column for a double-quoted string in a view',
     `CREATE VIEW named AS SELECT "id", "doc" ->> '$.name' FROM person WHERE state = 'active'`,
   ]);
   const inside = "SELECT (SELECT group_concat(id) FROM people) FROM (SELECT 'gone' AS active)";
-  assert.deepEqual(everybody.rows(inside), [['2']]);
+  assert.deepEqual(shared.rows(inside), [['2']]);
   const reader = { reads: ['people', 'first', 'named'], writes: [] };
   for (const sql of [inside, 'SELECT * FROM people', 'SELECT * FROM first'])
-    assert.match(say(everybody, sql, reader), /"Cannot use this view .* single quotes/, sql);
-  assert.match(say(everybody, 'SELECT * FROM named', reader), /"Ann"/);
+    assert.match(runAs(shared, sql, reader), /"Cannot use this view .* single quotes/, sql);
+  assert.match(runAs(shared, 'SELECT * FROM named', reader), /"Ann"/);
   const owner = { reads: ['people', 'person'], writes: [] };
-  assert.match(say(everybody, 'SELECT * FROM people', owner), /"values":\[\[1\]\]/);
+  assert.match(runAs(shared, 'SELECT * FROM people', owner), /"values":\[\[1\]\]/);
 });
 
 test('shadow tables are accessible only through their virtual table', () => {
@@ -284,16 +284,16 @@ test('shadow tables are accessible only through their virtual table', () => {
   const rights = { reads: ['docs'], writes: [] };
   const search = "SELECT * FROM docs WHERE docs MATCH 'x*'";
   // A connection reads the shadow tables when it uses the virtual table for the first time.
-  assert.match(say(new Client(one.files), search, rights), /"xyzzy"/);
+  assert.match(runAs(new Client(one.files), search, rights), /"xyzzy"/);
   for (const name of ['docs_data', '"DOCS_data"', 'main.[docs_data]']) {
     const other = new Client(one.files);
-    assert.match(say(other, `SELECT count(block) FROM ${name}`, rights), DENIED, name);
-    assert.match(say(other, search, rights), /"xyzzy"/);
+    assert.match(runAs(other, `SELECT count(block) FROM ${name}`, rights), DENIED, name);
+    assert.match(runAs(other, search, rights), /"xyzzy"/);
   }
 });
 
 test('USING and NATURAL JOIN cannot probe forbidden tables', () => {
-  const everybody = client();
+  const shared = client();
   const guess = "SELECT id FROM (SELECT 'xyzzy' AS word, 1 AS id)";
   const rights = { reads: ['city'], writes: [] };
   for (const join of [
@@ -301,22 +301,19 @@ test('USING and NATURAL JOIN cannot probe forbidden tables', () => {
     'NATURAL/**/JOIN main.secret',
     'natural join docs',
   ])
-    assert.match(
-      say(everybody, `${guess} ${join}`, rights),
-      /"Cannot use .* join with ON instead"/,
-    );
+    assert.match(runAs(shared, `${guess} ${join}`, rights), /"Cannot use .* join with ON instead"/);
   const reader = { reads: null, writes: [] };
-  assert.doesNotMatch(say(everybody, `${guess} JOIN city_data USING (word)`, reader), /error/);
+  assert.doesNotMatch(runAs(shared, `${guess} JOIN city_data USING (word)`, reader), /error/);
 });
 
 test('keywords in strings, comments and quoted names are ignored', () => {
-  const everybody = client();
+  const shared = client();
   const rights = { reads: ['city'], writes: ['city'] };
   const sql = `INSERT INTO city(name) /* with */ VALUES ('the main one, with a "view"') -- main`;
-  assert.doesNotMatch(say(everybody, sql, rights), /error/);
+  assert.doesNotMatch(runAs(shared, sql, rights), /error/);
 });
 
-/** Attempts by a client with rights on `city` to learn whether `secret` and `word` exist. */
+/** Statements that try to find out whether the forbidden table `secret` and its columns exist. */
 const GUESSES = [
   'SELECT * FROM secret',
   'SELECT overflow FROM secret',
@@ -364,14 +361,14 @@ test('responses do not depend on objects that the client may not use', () => {
     for (const sql of GUESSES)
       for (const rows of [true, false]) {
         const options = { mode, rows, errorCodes: true };
-        const [one, other] = clients.map((client) => say(client, sql, rights, options));
+        const [one, other] = clients.map((client) => runAs(client, sql, rights, options));
         assert.equal(one, other, sql);
       }
 });
 
-test('errors of constraints do not name tables that only a trigger uses', () => {
-  const everybody = client();
-  everybody.run([
+test('constraint errors do not name forbidden tables that a trigger writes to', () => {
+  const shared = client();
+  shared.run([
     'CREATE TABLE visit(at UNIQUE CHECK (at > 0))',
     'CREATE TABLE log2(hidden INTEGER UNIQUE NOT NULL CHECK (hidden < 9)) STRICT',
     `CREATE TRIGGER visited AFTER INSERT ON visit BEGIN
@@ -380,26 +377,26 @@ test('errors of constraints do not name tables that only a trigger uses', () => 
        SELECT raise(ABORT, 'not at: 5.'); END`,
   ]);
   const rights = { reads: [], writes: ['visit'] };
-  const saidOf = (value: string): string =>
-    say(everybody, `INSERT INTO visit VALUES (${value})`, rights);
-  assert.doesNotMatch(saidOf('1'), /error/);
-  assert.match(saidOf('1'), /"UNIQUE constraint failed: visit.at"/);
-  assert.match(saidOf('11'), /"UNIQUE constraint failed"/);
-  assert.match(saidOf('9'), /"CHECK constraint failed"/);
-  assert.match(saidOf('NULL'), /"NOT NULL constraint failed"/);
-  assert.match(saidOf('6'), /"cannot store TEXT value in INTEGER column"/);
-  assert.match(saidOf('5'), /"not at: 5\."/);
+  const insert = (value: string): string =>
+    runAs(shared, `INSERT INTO visit VALUES (${value})`, rights);
+  assert.doesNotMatch(insert('1'), /error/);
+  assert.match(insert('1'), /"UNIQUE constraint failed: visit.at"/);
+  assert.match(insert('11'), /"UNIQUE constraint failed"/);
+  assert.match(insert('9'), /"CHECK constraint failed"/);
+  assert.match(insert('NULL'), /"NOT NULL constraint failed"/);
+  assert.match(insert('6'), /"cannot store TEXT value in INTEGER column"/);
+  assert.match(insert('5'), /"not at: 5\."/);
 });
 
-test('neither the statements nor the rights of one client are used for another', () => {
-  const everybody = client();
+test('cached statements and table rights do not carry over from one client to the next', () => {
+  const shared = client();
   const rights = { reads: ['city'], writes: [] };
   const [open, closed] = ['SELECT name FROM city', 'SELECT word FROM secret'];
   for (let round = 0; round < 3; round++) {
-    assert.deepEqual(everybody.rows(closed), [['xyzzy'], ['plugh']]);
-    assert.match(say(everybody, closed, rights), DENIED);
-    assert.match(say(everybody, open, rights), /Oslo/);
-    assert.deepEqual(everybody.rows(open), [['Oslo']]);
+    assert.deepEqual(shared.rows(closed), [['xyzzy'], ['plugh']]);
+    assert.match(runAs(shared, closed, rights), DENIED);
+    assert.match(runAs(shared, open, rights), /Oslo/);
+    assert.deepEqual(shared.rows(open), [['Oslo']]);
   }
 });
 
@@ -407,11 +404,11 @@ test('rights are checked again when another connection has changed the schema', 
   const one = client();
   const other = new Client(one.files);
   const rights = { reads: ['city', 'numbers'], writes: [] };
-  assert.match(say(other, 'SELECT * FROM numbers', rights), /7/);
+  assert.match(runAs(other, 'SELECT * FROM numbers', rights), /7/);
   one.run(['DROP VIEW numbers', 'CREATE TABLE numbers(a)', 'DROP TABLE city']);
   one.run(['CREATE VIEW city AS SELECT word FROM secret']);
-  assert.doesNotMatch(say(other, 'SELECT * FROM numbers', rights), /error|7/);
+  assert.doesNotMatch(runAs(other, 'SELECT * FROM numbers', rights), /error|7/);
   // `city` is now a view of `secret`, so a client that may read `city` sees this data.
-  assert.match(say(other, 'SELECT * FROM city', rights), /xyzzy/);
-  assert.match(say(other, 'SELECT * FROM secret', rights), DENIED);
+  assert.match(runAs(other, 'SELECT * FROM city', rights), /xyzzy/);
+  assert.match(runAs(other, 'SELECT * FROM secret', rights), DENIED);
 });

@@ -1,12 +1,14 @@
 /**
- * Checks the tables that a statement uses against the client's rights. SQLite reports each access
- * while preparing, innermost views first, so the decision is made at the end.
+ * Checks the tables that a statement uses against the client's rights. SQLite reports each table
+ * access while it prepares the statement. It reports inner views before the views that use them, so
+ * the accesses are first collected and then checked together.
  *
- * A view or trigger may use tables that the client may not; SQLite then reports its name with the
- * access. That name cannot be trusted in two cases:
- * - A common table expression can have a view's name, so SQL with WITH gets no indirect access.
- * - In a DELETE or UPDATE on a view (possible with triggers), SQLite attributes the client's own
- *   conditions to the view, so that view grants no access.
+ * A view or trigger may use tables that are forbidden to the client. With each access, SQLite
+ * reports the name of the view or trigger that makes it. That name cannot be trusted in two cases:
+ * - A common table expression can pose as a view by taking its name. SQL that contains WITH
+ *   therefore gets no access through views or triggers.
+ * - In a DELETE or UPDATE on a view, SQLite reports the client's own WHERE clause as if it were
+ *   part of the view. The view that is being changed therefore grants no access.
  */
 
 import { foldName } from '../base/text.ts';
@@ -20,19 +22,23 @@ const PRAGMA = 19;
 const READ = 20;
 const FUNCTION_CALL = 31;
 
-/** DELETE, INSERT and UPDATE. */
+/** The authorizer action codes for DELETE, INSERT and UPDATE. */
 const WRITES: ReadonlySet<number> = new Set([9, 18, 23]);
 
 /**
- * Actions that by themselves touch no shared table: CREATE and DROP of temporary indexes and
- * tables, SELECT, transactions, savepoints and recursion.
+ * Authorizer action codes that are always allowed, because they do not access a shared table
+ * themselves: CREATE and DROP of temporary indexes and tables, SELECT, transactions, savepoints and
+ * recursive queries.
  */
 const HARMLESS: ReadonlySet<number> = new Set([3, 4, 12, 13, 21, 22, 32, 33]);
 
 /** Functions that reveal other clients' changes, or data outside the permitted tables. */
 const REVEALING = /^(?:total_changes|rtreecheck|sqlite_offset)$/;
 
-/** Table-valued functions that read only their arguments. PRAGMAs are authorized separately. */
+/**
+ * Matches table-valued functions that need no table rights. The JSON functions read only their
+ * arguments, and the `pragma_` functions are checked when they run.
+ */
 const FUNCTION = /^(?:json_each|json_tree|pragma_.*)$/;
 
 /** SQLite's built-in tables, which the schema does not list. */
@@ -52,7 +58,7 @@ export interface Schema {
 
 interface Access {
   readonly table: string;
-  /** Empty if the statement uses the table without naming a column. */
+  /** The column name, or an empty string if no column is named, as in `SELECT count(*)`. */
   readonly column: string;
   readonly database: string | null;
   /** The view, trigger or common table expression that makes the access; null if it is direct. */
@@ -65,10 +71,14 @@ export class TableGuard {
   readonly #reads: Names | null;
   readonly #writes: Names;
   readonly #accesses: Access[] = [];
-  /** Whether SQLite called the authorizer; it does not for a no-op REINDEX or DROP IF EXISTS. */
+  /**
+   * Whether SQLite has called the authorizer for this statement. It does not for a REINDEX or DROP
+   * IF EXISTS that has nothing to do. Such statements are denied, because their success would
+   * reveal that an object does not exist.
+   */
   #isAsked = false;
   /** Whether a view or trigger uses tables that the client may not access directly. */
-  hasOthers = false;
+  usesForbiddenTables = false;
   /** The views that use tables that the client may not access directly. */
   views: readonly string[] = [];
 
@@ -108,11 +118,12 @@ export class TableGuard {
    */
   permits(sql: string, isExplain: boolean, schema: () => Schema): boolean {
     const doubtful = this.#accesses.filter((access) => !this.#isGranted(access));
-    this.hasOthers = doubtful.length > 0;
-    if (!this.hasOthers) return this.#isAsked;
+    this.usesForbiddenTables = doubtful.length > 0;
+    if (!this.usesForbiddenTables) return this.#isAsked;
     const known = schema();
     this.views = [...known.views].filter((name) => doubtful.some(({ user }) => user === name));
-    const users = isExplain || renames(sql) ? new Set<string>() : this.#usersIn(known);
+    const users =
+      isExplain || mayShadowNames(sql) ? new Set<string>() : this.#trustedObjects(known);
     const within = new Set<string>();
     for (const { table, user } of this.#accesses)
       if (user !== null && users.has(user)) within.add(table);
@@ -122,25 +133,30 @@ export class TableGuard {
       const { table, column, database, user, isWrite } = access;
       if ((user !== null && users.has(user)) || this.#isShadow(access, sql, known)) return true;
       if (isWrite) return false;
-      const isThere = known.tables.has(table) || known.views.has(table) || BUILT_IN.test(table);
-      if (FUNCTION.test(table) && !isThere) return true;
+      const exists = known.tables.has(table) || known.views.has(table) || BUILT_IN.test(table);
+      if (FUNCTION.test(table) && !exists) return true;
       if (column !== '' || user !== null) return false;
-      // An access without a column is allowed for a common table expression or a view's base table.
+      // SQLite reports an access without a column, as in count(*), as if the client made it. Allow
+      // it if a permitted view uses the table, or if the name is not in the schema, which means
+      // that it is a common table expression.
       if (database !== null) return within.has(table);
-      return !isThere;
+      return !exists;
     });
   }
 
-  /** Removes the names from a constraint error if it concerns a table that only a trigger uses. */
+  /**
+   * Returns a constraint error without its table and column names if a trigger may have caused it
+   * in a table that the client may not write.
+   */
   describeConstraint(message: string): string {
     const [, problem, table = ''] = /^(.*?(?: failed| column)):? ([^.]*)/.exec(message) ?? [];
-    const isOther = this.hasOthers && !this.#writes.has(foldName(table));
+    const isOther = this.usesForbiddenTables && !this.#writes.has(foldName(table));
     return isOther && problem !== undefined ? problem : message;
   }
 
-  /** `columns` without the names of tables that only a view uses. */
+  /** Returns `columns` without the names of source tables that the client may not read directly. */
   describeColumns(columns: readonly ResultColumn[]): readonly ResultColumn[] {
-    if (!this.hasOthers) return columns;
+    if (!this.usesForbiddenTables) return columns;
     return columns.map((column) =>
       column.table === null || this.#mayRead(foldName(column.table))
         ? column
@@ -149,7 +165,8 @@ export class TableGuard {
   }
 
   /**
-   * `changes()` reports the previous write, possibly another client's, so it needs write rights.
+   * Whether the client may call the SQL function `name`. Read-only clients may not call
+   * `changes()`, because it could only tell them about another client's write.
    */
   #permitsFunction(name: string): boolean {
     return !REVEALING.test(name) && (name !== 'changes' || this.#writes.size > 0);
@@ -160,7 +177,8 @@ export class TableGuard {
   }
 
   #isGranted({ table, column, database, isWrite }: Access): boolean {
-    // Built-in tables resolve under any database name, so `temp` does not make them private.
+    // Temporary tables belong to the client, so it may use them freely. Built-in tables are the
+    // exception, because a name such as `temp.dbstat` still reads shared data.
     const isBuiltIn = column === '' && !isWrite && BUILT_IN.test(table);
     if (database === 'temp' && !isBuiltIn) return true;
     return isWrite ? this.#writes.has(table) : this.#mayRead(table);
@@ -168,19 +186,22 @@ export class TableGuard {
 
   /** Whether this is a permitted virtual table, such as FTS5, accessing its own shadow table. */
   #isShadow({ table, isWrite }: Access, sql: string, { shadows }: Schema): boolean {
-    // The client may not name a shadow table itself: it can contain deleted rows.
+    // Deny SQL that mentions the shadow table, because reading it could reveal deleted rows.
     if (!shadows.has(table) || withoutQuotes(sql).includes(withoutQuotes(table))) return false;
     const owner = table.slice(0, Math.max(0, table.lastIndexOf('_')));
     return isWrite ? this.#writes.has(owner) : this.#mayRead(owner);
   }
 
-  /** Returns the objects that grant access: triggers, readable views, and views that those use. */
-  #usersIn({ views, triggers }: Schema): Names {
+  /**
+   * Returns the names of the triggers and views that may use tables on the client's behalf. These
+   * are the triggers, the views that the client may read, and the views that any of them use.
+   */
+  #trustedObjects({ views, triggers }: Schema): Names {
     const changed = new Set<string>();
     for (const { table, user, isWrite } of this.#accesses)
       if (isWrite && user === null) changed.add(table);
     const shown = new Set([...views].filter((name) => !changed.has(name)));
-    // A trigger and a view can have the same name.
+    // Skip a trigger that has the same name as a view, as their accesses cannot be told apart.
     const users = new Set([...triggers].filter((name) => !views.has(name)));
     for (const view of shown) if (this.#mayRead(view)) users.add(view);
     for (let size = 0; size < users.size;) {
@@ -200,16 +221,20 @@ function namesOf(names: readonly string[]): Names {
   return new Set(names.map(foldName));
 }
 
-/** Whether `sql` could shadow the name of a view or table. */
-function renames(sql: string): boolean {
+/**
+ * Whether `sql` contains WITH or the qualifier `main`. With either of them, a client could make its
+ * own table access look like that of a view.
+ */
+function mayShadowNames(sql: string): boolean {
   for (const { text, quote } of namesIn(sql))
     if (/^main$/i.test(text) || (quote === '' && /^with$/i.test(text))) return true;
   return false;
 }
 
 /**
- * Whether `sql` has a conflict clause, which SQLite also applies to writes by triggers. With DO
- * UPDATE, conflicts in triggers become errors, regardless of the trigger's own clause.
+ * Whether `sql` has a conflict clause, such as OR REPLACE or DO UPDATE. Such a clause overrides the
+ * conflict handling inside the triggers that the statement fires, so a client could use it to
+ * influence writes to forbidden tables.
  */
 function resolvesConflicts(sql: string): boolean {
   let before = '';
@@ -223,7 +248,10 @@ function resolvesConflicts(sql: string): boolean {
   return false;
 }
 
-/** Whether `sql` has USING or NATURAL. SQLite does not call the authorizer for those columns. */
+/**
+ * Whether `sql` has a USING or NATURAL join. SQLite does not report the columns that such a join
+ * compares to the authorizer.
+ */
 export function joinsByName(sql: string): boolean {
   for (const { text, quote } of namesIn(sql))
     if (quote === '' && /^(?:using|natural)$/i.test(text)) return true;

@@ -24,7 +24,7 @@ function withDeferredKey(): Client {
 
 const KEY_FAILED = { error: 'FOREIGN KEY constraint failed' };
 
-test("run() keeps a client's BEGIN, COMMIT, ROLLBACK and savepoints in its request", () => {
+test('run() supports BEGIN, COMMIT, ROLLBACK and savepoints within one request', () => {
   const client = withTable();
   client.run(['BEGIN', 'INSERT INTO t(a) VALUES (1)', 'COMMIT']);
   client.run(['BEGIN', 'INSERT INTO t(a) VALUES (2)', 'ROLLBACK', 'INSERT INTO t(a) VALUES (3)']);
@@ -62,7 +62,7 @@ test('run() rejects BEGIN, COMMIT and ROLLBACK in a request that is a transactio
   assert.deepEqual(client.rows('SELECT count(*) FROM t'), [[0]]);
 });
 
-test('run() rolls back a transaction that was left open, and says so', () => {
+test('run() rolls back a transaction that was left open, and reports an error', () => {
   const client = withTable();
   const results = client.run([
     'INSERT INTO t(a) VALUES (1)',
@@ -89,19 +89,19 @@ test('run() ends a transaction that OR ROLLBACK or RAISE(ROLLBACK) rolled back',
     'COMMIT',
   ]);
   assert.match(JSON.stringify(results[3]), /send ROLLBACK to continue/);
-  const said = ["INSERT INTO t(a) VALUES ('mine')", "INSERT INTO t(a) VALUES ('bad')"];
-  assert.deepEqual(client.run(said, { transaction: true })[1], { error: 'not this one' });
+  const statements = ["INSERT INTO t(a) VALUES ('mine')", "INSERT INTO t(a) VALUES ('bad')"];
+  assert.deepEqual(client.run(statements, { transaction: true })[1], { error: 'not this one' });
   assert.deepEqual(client.rows('SELECT a FROM t'), [['taken']]);
 });
 
-test('run() keeps what OR FAIL did before the failure, but not in a transaction', () => {
+test('run() keeps the rows written before an OR FAIL error, except in a transaction', () => {
   const client = withTable("INSERT INTO t(a) VALUES ('taken')");
   client.run(["INSERT OR FAIL INTO t(a) VALUES (1), ('taken')"]);
   client.run(["INSERT OR FAIL INTO t(a) VALUES (2), ('taken')"], { transaction: true });
   assert.deepEqual(client.rows('SELECT a FROM t ORDER BY id'), [['taken'], [1]]);
 });
 
-test('run() blames the last statement when a deferred foreign key fails at the end', () => {
+test('run() reports a deferred foreign key violation as an error of the last statement', () => {
   const client = withDeferredKey();
   const parent = 'INSERT INTO parent VALUES (5)';
   assert.deepEqual(client.run(['INSERT INTO child VALUES (2)']), [KEY_FAILED]);
@@ -146,8 +146,8 @@ const BUDGET = {
 };
 
 /** Sends a request that may leave a transaction open; returns whether it did. */
-function isOpenAfter(client: Client, said: readonly Said[], from?: Unfinished): boolean {
-  const outcome = client.try(said, { mayStayOpen: true }, from);
+function isOpenAfter(client: Client, statements: readonly Said[], from?: Unfinished): boolean {
+  const outcome = client.try(statements, { mayStayOpen: true }, from);
   assert.equal(outcome.kind, 'done');
   return outcome.isOpen;
 }
@@ -183,13 +183,13 @@ test('run() rejects every statement until ROLLBACK when SQLite has ended a trans
 
 test('run() moves a transaction that stays open to a dedicated connection', () => {
   const client = withTable();
-  const said = ['INSERT INTO t(a) VALUES (1)', 'BEGIN', 'INSERT INTO t(a) VALUES (2)'];
+  const statements = ['INSERT INTO t(a) VALUES (1)', 'BEGIN', 'INSERT INTO t(a) VALUES (2)'];
   for (const budget of [BUDGET, null]) {
-    const outcome = client.try(said, { budget, mayStayOpen: true });
+    const outcome = client.try(statements, { budget, mayStayOpen: true });
     assert.equal(outcome.kind, 'unfinished');
     assert.deepEqual(outcome.place, { text: 1, from: 0, used: 0 });
     assert.deepEqual(client.rows('SELECT a FROM t'), [[1]]);
-    assert.equal(isOpenAfter(client, said, outcome), true);
+    assert.equal(isOpenAfter(client, statements, outcome), true);
     client.run(['ROLLBACK', 'DELETE FROM t']);
   }
 });

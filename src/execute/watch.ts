@@ -2,24 +2,32 @@ import type { Connection } from '../engine/connection.ts';
 import type { Statement } from '../engine/statement.ts';
 import type { Budget, Limits } from './work.ts';
 
-/** Steps between calls of the progress handler: 30 to 60 µs, for an overhead below 1 %. */
+/**
+ * SQLite calls the progress handler after this many bytecode steps. That is every 30 to 60 µs, and
+ * slows a statement by less than 1 %.
+ */
 const STEPS = 1_000;
 
-/** Steps between progress handler calls on the main thread, which must not block for long. */
+/**
+ * Bytecode steps between progress handler calls on the main thread. The interval is short because
+ * the main thread must not be blocked for long.
+ */
 const BUDGET_STEPS = 100;
 
-/** SQLITE_LIMIT_VDBE_OP: instructions of one program. */
+/** SQLITE_LIMIT_VDBE_OP, the ID of SQLite's limit on the bytecode length of a statement. */
 const LIMIT_INSTRUCTIONS = 5;
 const INSTRUCTIONS_MAX = 250_000_000;
 
 /**
- * The instruction limit under a budget. Code generation cannot be interrupted, and 10,000
- * instructions can take 0.2 s. CHECKs and generated columns can reach that even for short SQL.
+ * Maximum number of bytecode instructions in a statement on the main thread. SQLite cannot be
+ * interrupted while it generates bytecode, and generating 10,000 instructions can take 0.2 s. Even
+ * short SQL can need that many if the table has CHECK constraints or generated columns.
  */
 const BUDGET_INSTRUCTIONS_MAX = 8_192;
 
 /**
- * Fixed cost of a statement, in steps: preparing or finding it, binding, and writing its result.
+ * The number of bytecode steps charged to the budget for the overhead of each statement: preparing
+ * it, binding its parameters and writing its result.
  */
 const STATEMENT_STEPS = 50;
 
@@ -38,7 +46,7 @@ export class Watch {
     this.#steps += this.#stride;
     return false;
   };
-  /** Null while no client statement is running. */
+  /** The limits of the current client statement, or null if none is running. */
   #limits: Limits | null = null;
   #isRead = false;
   /** The running statement; null while it is being prepared. */
@@ -46,10 +54,13 @@ export class Watch {
   #steps = 0;
   /** Steps between two calls of the progress handler. */
   #stride = STEPS;
-  /** Time of this statement's first limit check, so that short statements never read the clock. */
+  /**
+   * When the limits were first checked for the current statement. This serves as its start time, so
+   * that statements that finish before the first check never have to read the clock.
+   */
   #startedAt: number | null = null;
-  /** Time of the request's first limit check. */
-  #begunAt: number | null = null;
+  /** When the limits were first checked for the current request. The time budget starts then. */
+  #requestStartedAt: number | null = null;
   #reason: string | OverBudget | null = null;
 
   constructor(connection: Connection, now: () => number) {
@@ -66,7 +77,7 @@ export class Watch {
   /** Starts a new request, with or without a budget. */
   reset(budget: Budget | null): void {
     this.#steps = 0;
-    this.#begunAt = null;
+    this.#requestStartedAt = null;
     const stride = budget === null ? STEPS : BUDGET_STEPS;
     if (stride === this.#stride) return;
     this.#stride = stride;
@@ -75,7 +86,11 @@ export class Watch {
     this.#connection.setLimit(LIMIT_INSTRUCTIONS, instructionsMax);
   }
 
-  /** Charges the fixed cost of a statement. @throws {OverBudget} if the budget is used up */
+  /**
+   * Charges the overhead of one statement to `budget`.
+   *
+   * @throws {OverBudget} if the budget is used up
+   */
   countStatement(budget: Budget): void {
     this.#steps += STATEMENT_STEPS;
     if (this.#steps > budget.steps) throw new OverBudget();
@@ -95,13 +110,16 @@ export class Watch {
     this.#reason = null;
   }
 
-  /** Interrupts the statement at its next step; when it is complete by then, nothing happens. */
+  /** Interrupts the statement at its next bytecode step. Has no effect if it finishes first. */
   interrupt(reason: string | OverBudget): void {
     this.#reason = reason;
     this.#connection.setProgress(1, this.#ask);
   }
 
-  /** Marks the statement as over budget, to run on a worker. Returns false without a budget. */
+  /**
+   * Marks the current statement as over budget, and returns true. If the request has no budget,
+   * does nothing and returns false.
+   */
   giveUp(): boolean {
     if (this.#limits === null || this.#limits.budget === null) return false;
     this.#reason ??= new OverBudget();
@@ -115,7 +133,7 @@ export class Watch {
     if (this.#reason !== null) this.#connection.setProgress(this.#stride, this.#ask);
   }
 
-  /** Counts `steps`, and returns whether the statement must stop. */
+  /** Adds `steps` to the request's step count, and returns whether the statement must stop. */
   isOver(steps: number): boolean {
     if (this.#limits === null) return false;
     this.#steps += steps;
@@ -126,8 +144,8 @@ export class Watch {
   #reasonToEnd({ budget, statementMs, stop }: Limits): string | OverBudget | null {
     const now = this.#now();
     this.#startedAt ??= now;
-    this.#begunAt ??= now;
-    if (budget !== null && (this.#steps > budget.steps || now - this.#begunAt > budget.ms))
+    this.#requestStartedAt ??= now;
+    if (budget !== null && (this.#steps > budget.steps || now - this.#requestStartedAt > budget.ms))
       return new OverBudget();
     if (now - this.#startedAt <= statementMs) return stop();
     const limit = `${this.#isRead ? 'query' : 'execute'} timeout: stopped after ${statementMs} ms`;

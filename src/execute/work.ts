@@ -22,29 +22,37 @@ export interface Limits {
   readonly stop: () => string | null;
   /** Additional limits for the main thread; null if only the limits above apply. */
   readonly budget: Budget | null;
-  /** Receives rows as a stream, so the result may have any size. Null buffers the whole result. */
+  /**
+   * If set, rows are streamed to this callback, and the result may have any size. If null, the
+   * whole result is buffered.
+   */
   readonly send: SendPiece | null;
 }
 
 /**
- * Limits for a request on the main thread. A request that exceeds them does not fail, but is
- * returned as `Unfinished`.
+ * Limits for a request on the main thread. A request that exceeds them does not fail. It is
+ * returned as `Unfinished`, so that a worker thread can resume it.
  */
 export interface Budget {
-  /** Steps of SQLite's virtual machine; each statement costs an extra 50. */
+  /**
+   * Maximum number of SQLite bytecode steps. Each statement is charged 50 more for its overhead.
+   */
   readonly steps: number;
-  /** Time for the whole request. */
+  /** Time limit for the whole request. */
   readonly ms: number;
   /** The largest text or blob that statements may handle. */
   readonly valueBytesMax: number;
   readonly resultBytesMax: number;
-  /** Whether a file has thrown an `OverBudget`, which SQLite may not have reported. */
+  /**
+   * Whether a page read was aborted because the budget ran out. SQLite does not always report a
+   * failed read as an error, so the caller has to ask.
+   */
   readonly isSpent: () => boolean;
 }
 
 /**
- * A result is sent in one piece, so it is limited to 64 MiB and ten million rows; clients must
- * request more in parts. A statement may run for 30 seconds.
+ * The default limits of a request. Results are buffered in memory, so they are limited to 64 MiB
+ * and ten million rows. A statement may run for 30 seconds.
  */
 export const DEFAULT_LIMITS: Limits = {
   statementMs: 30_000,
@@ -61,47 +69,50 @@ export interface Settings {
   readonly recursiveTriggers: boolean;
 }
 
-/** The request is complete, with or without errors in it. */
+/** The outcome of a request that ran to its end. Individual statements may have failed. */
 export interface Done {
   readonly kind: 'done';
   /** The encoded results, from `RowsWriter.finish`. */
   readonly results: Uint8Array;
   /** The new database settings, or null if the request has not changed them. */
   readonly settings: Settings | null;
-  /** Whether the request left a transaction open, which this `Runner`'s next request continues. */
+  /** Whether a transaction is still open. The next request on the same connection continues it. */
   readonly isOpen: boolean;
 }
 
-/** The beginning of a statement in a request. */
+/** The position in a request at which a statement starts. */
 export interface Place {
-  /** Index of the element of `Work.statements`, whose text may hold several statements. */
+  /** The index of the SQL text in `Work.statements`. One SQL text may hold several statements. */
   readonly text: number;
-  /** The character offset in that text. */
+  /** The character offset of the statement in the SQL text. */
   readonly from: number;
   /** Number of positional values that earlier statements of the text have consumed. */
   readonly used: number;
 }
 
 /** The values of `last_insert_rowid()` and `changes()` on a connection. */
-export interface Numbers {
+export interface Counters {
   readonly lastInsertRowid: bigint;
   readonly changes: number;
 }
 
 /** The counters of a statement that changed nothing. */
-export const NO_CHANGES: Numbers = { lastInsertRowid: 0n, changes: 0 };
+export const NO_CHANGES: Counters = { lastInsertRowid: 0n, changes: 0 };
 
 /**
- * A request that exceeded its budget, or would leave open a transaction that it started after other
- * statements. Everything before `place` is committed, and nothing after it has taken effect.
- * Another `Runner` can resume there, on any thread, with the same results.
+ * A request that stopped early and must be resumed. Either it exceeded its budget, or it reached a
+ * transaction that stays open after the request, which has to run separately. Everything before
+ * `place` is committed, and nothing after it has taken effect. Any `Runner`, on any thread, can
+ * resume the request there.
  */
 export interface Unfinished {
   readonly kind: 'unfinished';
   readonly place: Place;
-  /** Results of the earlier SQL texts, in an unshared buffer. */
+  /**
+   * The encoded results so far. They have their own buffer, which can be sent to another thread.
+   */
   readonly results: Uint8Array;
-  readonly numbers: Numbers;
+  readonly numbers: Counters;
   /** Earlier SQL texts that failed or were skipped, for evaluating conditions. */
   readonly unsuccessful: Unsuccessful;
   /** The new database settings, or null if the request has not changed them. */

@@ -28,7 +28,7 @@ test('a scalar function receives and returns ordinary JavaScript values', () => 
   );
 });
 
-test('a function takes as many arguments as it has parameters, or any number', () => {
+test('the SQL arity is the JavaScript parameter count, unless varargs is set', () => {
   const call = (a: Value, b: Value): Value => a ?? b;
   assert.equal(adapt('f', { call }).arity, 2);
   assert.equal(adapt('f', { call, varargs: true }).arity, -1);
@@ -36,7 +36,7 @@ test('a function takes as many arguments as it has parameters, or any number', (
   assert.equal(adapt('f', { step: () => 1 }).arity, 0);
 });
 
-test('an aggregate has a state, which it replaces or changes', () => {
+test("an aggregate's step function can return a new state or change it in place", () => {
   const count = adapt('count_all', { start: 10, step: (count: number) => count + 1 }).begin();
   count.step([]);
   count.step([]);
@@ -61,7 +61,7 @@ test('an aggregate has a state, which it replaces or changes', () => {
   assert.equal(hidden.value(), null);
 });
 
-test('whatever a function throws is an error of the statement', () => {
+test('any value that a user function throws becomes an SQL error', () => {
   const failing = (error: unknown): (() => void) => {
     const call = (): never => {
       throw error;
@@ -84,10 +84,14 @@ test('an unsupported result type is an error that names the function', () => {
   const giving = (result: unknown): (() => void) => {
     return () => void adapt('f', { call: () => result as Value }).call([]);
   };
-  assert.throws(giving(new Date(0)), { message: /^f\(\): Cannot store \[object Date\]: / });
-  assert.throws(giving(2n ** 64n), { message: /^f\(\): .* integers must fit in 64 bits$/ });
+  assert.throws(giving(new Date(0)), {
+    message: /^f\(\) returned an invalid value\. Cannot store \[object Date\]: /,
+  });
+  assert.throws(giving(2n ** 64n), {
+    message: /^f\(\) returned an invalid value\. .* integers must fit in 64 bits$/,
+  });
   const promise = /^f\(\) returned a promise, but SQL functions are synchronous$/;
-  // The second promise would end the process if its rejection were unhandled.
+  // This also checks that a rejected promise is handled. Otherwise the test process would exit.
   assert.throws(giving(Promise.resolve(1)), { message: promise });
   assert.throws(giving(Promise.reject(new Error('unhandled'))), { message: promise });
   const { step } = adapt('f', { step: () => Promise.resolve(1) }).begin();

@@ -13,14 +13,14 @@ export function adapt(name: string, given: ScalarFunction | AggregateFunction): 
 }
 
 function scalar(name: string, given: ScalarFunction): SqlFunction {
-  const take = taker(given);
+  const convert = argumentConverter(given);
   return {
     ...declare(name, given, given.call.length),
     kind: 'scalar',
     call: (values) =>
       store(
         name,
-        run(name, () => given.call(...values.map(take))),
+        run(name, () => given.call(...values.map(convert))),
       ),
     begin: otherKind,
   };
@@ -37,10 +37,10 @@ function aggregate(name: string, given: AggregateFunction): SqlFunction {
 
 function begin(name: string, given: AggregateFunction): Aggregation {
   const { start = null } = given;
-  const take = taker(given);
+  const convert = argumentConverter(given);
   let state = run(name, () => (typeof start === 'function' ? (start as () => unknown)() : start));
   const change = (how: 'step' | 'inverse', values: readonly Value[]): void => {
-    const next = run(name, () => given[how]?.(state, ...values.map(take)));
+    const next = run(name, () => given[how]?.(state, ...values.map(convert)));
     // A function that returns undefined has changed the state in place.
     if (next !== undefined) state = next;
   };
@@ -64,8 +64,11 @@ function declare(
   return { name, arity, isDeterministic: deterministic, isDirectOnly: directOnly };
 }
 
-/** Returns the argument conversion for the option `integers`. */
-function taker({ integers = 'number' }: FunctionOptions): (value: Value) => Value {
+/**
+ * Returns a function that converts an SQL argument for user code. It turns a bigint into a number
+ * if that is exact, unless the option `integers` is `bigint`.
+ */
+function argumentConverter({ integers = 'number' }: FunctionOptions): (value: Value) => Value {
   if (integers === 'bigint') return (value) => value;
   return (value) => {
     const number = typeof value === 'bigint' ? Number(value) : null;
@@ -78,13 +81,14 @@ function run<T>(name: string, act: () => T): T {
   try {
     const result = act();
     if (result instanceof Promise) {
-      // The promise is never awaited, and an unhandled rejection would end the thread.
+      // Ignore a rejection. Nobody awaits this promise, so it would otherwise crash the thread.
       result.catch(() => {});
       throw new TypeError(`${name}() returned a promise, but SQL functions are synchronous`);
     }
     return result;
   } catch (error) {
-    // User code can throw any value. An empty message is replaced, as it would look like no error.
+    // User code can throw any value, not only an Error. Never report an empty message, because a
+    // client could mistake it for success.
     const message = format('%s', error instanceof Error ? error.message : error);
     throw new SqliteError(RESULT.error, message === '' ? `${name}() failed` : message);
   }
@@ -94,10 +98,13 @@ function store(name: string, result: unknown): Value {
   try {
     return toStored((result ?? null) as Value);
   } catch (error) {
-    throw new SqliteError(RESULT.error, `${name}(): ${messageOf(error)}`);
+    throw new SqliteError(RESULT.error, `${name}() returned an invalid value. ${messageOf(error)}`);
   }
 }
 
 function otherKind(): never {
-  throw new SqliteError(RESULT.misuse, 'scalar function called as aggregate, or vice versa');
+  throw new SqliteError(
+    RESULT.misuse,
+    'a scalar function was called as an aggregate, or vice versa',
+  );
 }

@@ -27,9 +27,9 @@ export function checkExports(
   const functions = new Map<string, ScalarFunction | AggregateFunction>();
   const known = new Set<string>();
   for (const [name, given] of Object.entries(exported)) {
-    if (name === 'default') throw refused(name, 'use a named export for each function');
+    if (name === 'default') throw refused(name, 'is not supported. Export each function by name');
     if (known.has(name.toLowerCase()))
-      throw refused(name, 'another export has the same name, and SQL ignores letter case');
+      throw refused(name, 'differs from another export only in letter case, which SQL ignores');
     known.add(name.toLowerCase());
     functions.set(name, checkOne(name, typeof given === 'function' ? { call: given } : given));
   }
@@ -37,24 +37,24 @@ export function checkExports(
   return functions;
 }
 
-/** An error about the export `name`. */
+/** Builds the configuration error for an export that is not a valid SQL function. */
 export function refused(name: string, reason: string): QuorliteError {
-  return new QuorliteError('configuration', `export "${name}": ${reason}`);
+  return new QuorliteError('configuration', `export "${name}" ${reason}`);
 }
 
 function checkOne(name: string, given: unknown): ScalarFunction | AggregateFunction {
   const isObject = typeof given === 'object' && given !== null;
   if (!isObject || !('call' in given || 'step' in given))
-    throw refused(name, 'it must be a function, or an object with "call" or "step"');
+    throw refused(name, 'must be a function, or an object with "call" or "step"');
   const types: Readonly<Record<string, string>> = 'call' in given ? SCALAR : AGGREGATE;
   for (const [key, value] of Object.entries(given)) {
     const type = types[key];
     if (type === undefined)
-      throw refused(name, `unknown option "${key}"; use ${Object.keys(types).join(', ')}`);
+      throw refused(name, `has an unknown option "${key}"; use ${Object.keys(types).join(', ')}`);
     if (value !== undefined && type !== 'any' && typeof value !== type)
-      throw refused(name, `"${key}" must be a ${type}`);
+      throw refused(name, `must have a ${type} as its "${key}" property`);
   }
   if ('integers' in given && !['number', 'bigint', undefined].includes(given.integers as string))
-    throw refused(name, '"integers" must be "number" or "bigint"');
+    throw refused(name, 'must set "integers" to "number" or "bigint"');
   return given as ScalarFunction | AggregateFunction;
 }

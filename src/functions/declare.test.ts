@@ -14,7 +14,7 @@ after(() => {
 
 let files = 0;
 
-/** The URL of a new module. */
+/** Writes `text` to a new JavaScript module file, and returns its URL. */
 function moduleOf(text: string): string {
   const file = join(directory, `${files++}.mjs`);
   writeFileSync(file, text);
@@ -38,11 +38,11 @@ test('declareFunctions() lists exports without loading the module on this thread
 
 test('declareFunctions() says which file cannot be used, and why', async () => {
   const refused: [text: string, message: RegExp][] = [
-    ['export const port = 4001', /: export "port": it must be a function/],
-    ['export function Upper() {}', /: export "Upper": SQLite has a built-in function of this name/],
+    ['export const port = 4001', /: export "port" must be a function/],
+    ['export function Upper() {}', /: export "Upper" has the name of a built-in SQLite function/],
     [
       'export function a() { return 1 +; }',
-      /: Unexpected token ';'; to locate the error, run: node \S+$/,
+      /: Unexpected token ';'\. To locate the error, run "node \S+"$/,
     ],
     ["import './missing.mjs'", /: Cannot find module .*missing\.mjs/],
     ["throw new Error('no licence')", /: no licence$/],

@@ -7,7 +7,10 @@ import { loadModule } from '../engine/module.ts';
 import type { FunctionDeclaration } from '../engine/sql-functions.ts';
 import { notLoaded } from './load.ts';
 
-/** A module of user-defined SQL functions, and their declarations. Each worker loads it itself. */
+/**
+ * The URL of a module of user-defined SQL functions, and the functions that it declares. Each
+ * worker thread imports the module separately.
+ */
 export interface FunctionsFile {
   readonly url: string;
   readonly declarations: readonly FunctionDeclaration[];
@@ -19,10 +22,14 @@ export interface DeclaringData {
   readonly module: WebAssembly.Module;
 }
 
-/** The thread's response: the function declarations, or an error message. */
+/**
+ * The reply of the thread that loads the module: the function declarations, or an error message.
+ */
 export type Declared = readonly FunctionDeclaration[] | string;
 
-/** Time limit for loading the module, which delays the start of every worker thread. */
+/**
+ * Time limit for loading the module. A slow module would delay the start of every worker thread.
+ */
 const LOAD_MS = 10_000;
 
 const DECLARING = new URL(sourceOrBuilt('./declaring.ts', import.meta.url), import.meta.url);

@@ -15,10 +15,13 @@ const HEAP_BYTES_MAX = 16_777_216;
 const { url, module } = workerData as DeclaringData;
 void declare().then((declared) => parentPort?.postMessage(declared));
 
-/** Loads the module. Never rejects; if its import can never finish, the thread exits. */
+/**
+ * Loads the module, and returns its function declarations or an error message. If the module awaits
+ * a promise that can never settle, the thread exits without a reply.
+ */
 async function declare(): Promise<Declared> {
   try {
-    const functions = await loadFunctions(url, refuseKnown);
+    const functions = await loadFunctions(url, rejectBuiltInNames);
     return functions.map(({ call: _call, begin: _begin, ...declaration }) => declaration);
   } catch (error) {
     return messageOf(error);
@@ -26,10 +29,10 @@ async function declare(): Promise<Declared> {
 }
 
 /**
- * Rejects names of built-in functions. SQLite would allow overriding them, but existing indexes and
- * our internal statements depend on their behaviour.
+ * Throws if a user function has the name of a built-in function. SQLite would allow the override,
+ * but existing indexes and quorlite's own statements rely on the built-in behaviour.
  */
-function refuseKnown(functions: readonly SqlFunction[]): void {
+function rejectBuiltInNames(functions: readonly SqlFunction[]): void {
   const options = {
     module,
     heapBytesMax: HEAP_BYTES_MAX,
@@ -42,7 +45,7 @@ function refuseKnown(functions: readonly SqlFunction[]): void {
   for (const { name } of functions) {
     statement?.bind([name]);
     if (statement?.step() === true)
-      throw refused(name, 'SQLite has a built-in function of this name; rename the export');
+      throw refused(name, 'has the name of a built-in SQLite function. Rename the export');
     statement?.reset();
   }
 }

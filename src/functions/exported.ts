@@ -5,22 +5,31 @@ import type { Value } from '../command/command.ts';
 /** Options common to all kinds of functions. */
 export interface FunctionOptions {
   /**
-   * Equal arguments always give equal results. Only such a function can be in an index or a
-   * generated column. Default false.
+   * Set this if the function always returns the same result for the same arguments. Only such a
+   * function can be used in an index or a generated column. Default false.
    */
   readonly deterministic?: boolean;
   /** If true, views, triggers and other schema objects cannot use the function. Default false. */
   readonly directOnly?: boolean;
-  /** Whether any number of arguments is accepted. By default it must match the parameter count. */
+  /**
+   * If true, the function accepts any number of arguments. By default, SQL must pass one argument
+   * for each parameter of the JavaScript function.
+   */
   readonly varargs?: boolean;
-  /** With `bigint`, all INTEGER arguments are bigints. By default only those beyond 2^53 are. */
+  /**
+   * How INTEGER arguments are passed. With `bigint`, they are always bigints. By default they are
+   * numbers, and only values beyond 2^53 are bigints.
+   */
   readonly integers?: 'number' | 'bigint';
 }
 
 /** The return value of a function; `undefined` becomes NULL. */
 export type FunctionResult = Value | boolean | undefined;
 
-/** Returns one value per call. Exporting a plain function is the same, with default options. */
+/**
+ * An SQL function that returns one value per call. A plain exported JavaScript function is treated
+ * as a scalar function with default options.
+ */
 export interface ScalarFunction extends FunctionOptions {
   call(...values: Value[]): FunctionResult;
 }

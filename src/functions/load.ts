@@ -6,7 +6,8 @@ import { adapt } from './adapt.ts';
 import { checkExports } from './check.ts';
 
 /**
- * Imports the module at `url` and returns the functions that it exports. `check` may refuse them.
+ * Imports the module at `url` and returns the SQL functions that it exports. `check` is called with
+ * the functions, and can reject them by throwing.
  *
  * @throws {QuorliteError} `configuration`, with the file and the export that is wrong
  */
@@ -28,7 +29,7 @@ export async function loadFunctions(
 export function notLoaded(url: string, cause: unknown): QuorliteError {
   const file = url.startsWith('file:') ? fileURLToPath(url) : url;
   // V8's message does not include the location of a syntax error.
-  const remedy = cause instanceof SyntaxError ? `; to locate the error, run: node ${file}` : '';
+  const remedy = cause instanceof SyntaxError ? `. To locate the error, run "node ${file}"` : '';
   const message = `Cannot load functions from ${file}: ${messageOf(cause)}${remedy}`;
   return new QuorliteError('configuration', message, { cause });
 }

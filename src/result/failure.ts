@@ -3,7 +3,7 @@ import { decodeText, encodeText } from '../base/bytes.ts';
 /** The first byte of an encoded failure. No protocol's results start with this byte. */
 const FAILURE_MARK = 0;
 
-/** Encodes a failure of the whole reply, which is sent instead of results. */
+/** Encodes an error that fails the whole request. It is sent in place of the statement results. */
 export function encodeReplyFailure(message: string): Uint8Array {
   const text = encodeText(message);
   const bytes = new Uint8Array(1 + text.length);
@@ -12,7 +12,10 @@ export function encodeReplyFailure(message: string): Uint8Array {
   return bytes;
 }
 
-/** Returns the failure message (status 500 in the rqlite API), or null if `bytes` are results. */
+/**
+ * Returns the error message if `bytes` encode a failure of the whole request, or null if they hold
+ * normal results. The rqlite API reports such a failure with HTTP status 500.
+ */
 export function replyFailure(bytes: Uint8Array): string | null {
   return bytes[0] === FAILURE_MARK ? decodeText(bytes.subarray(1)) : null;
 }

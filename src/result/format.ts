@@ -4,7 +4,7 @@
  */
 export interface ResultFormat {
   readonly protocol: ResultProtocol;
-  /** Add the time each statement took. */
+  /** Include the execution time of each statement in its result. */
   readonly timings: boolean;
   /** Encode rows as objects keyed by column name. */
   readonly associative: boolean;
@@ -30,12 +30,12 @@ export const PLAIN_FORMAT: ResultFormat = {
 };
 
 /**
- * A result encoding: rqlite's JSON, Hrana's JSON, Hrana cursor entries, or `typed`. The last is
- * quorlite's own binary format (typed-layout.ts) and ignores the format flags.
+ * A result encoding: rqlite's JSON, the JSON of libSQL's Hrana protocol, Hrana cursor entries, or
+ * `typed`. `typed` is quorlite's own binary format (typed-layout.ts), and has no options.
  */
 export type ResultProtocol = (typeof PROTOCOLS)[number];
 
-/** Positions in this list (from 1) are sent between nodes, so add new protocols at the end. */
+/** Nodes identify a protocol by its position in this list, so add new protocols only at the end. */
 const PROTOCOLS = ['rqlite', 'hrana', 'hrana-cursor', 'typed'] as const;
 
 /** The format number used when no client is waiting for the result. */

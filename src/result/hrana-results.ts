@@ -1,9 +1,10 @@
 /**
- * The internal encoding of Hrana results. Each statement has a separator byte, a kind byte, and
- * JSON, which never contains the separator.
+ * The internal encoding of results for libSQL's Hrana protocol. Each result consists of a separator
+ * byte, a byte for its kind, and JSON. The separator is a control character, so it cannot occur in
+ * the JSON.
  */
 
-/** ASCII's record separator. */
+/** The byte that starts each result: the ASCII record separator. */
 export const HRANA_MARK = 0x1e;
 
 /** The kind byte that follows `HRANA_MARK`. */

@@ -9,7 +9,7 @@ import { ValueRow } from './value-row.ts';
 const INSERTED = { changed: true, lastInsertId: 3n, rowsAffected: 1, seconds: 0 };
 const READ = { ...INSERTED, changed: false };
 
-/** The results that `write` writes, as `kind JSON`. */
+/** Calls `write` with a new writer. Returns each result as its kind, a space, and its JSON. */
 function written(
   write: (writer: RowsWriter) => void,
   protocol: ResultProtocol = 'hrana',

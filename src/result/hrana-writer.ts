@@ -23,8 +23,9 @@ const NO_COLUMNS: readonly ResultColumn[] = [];
 const heads = new WeakMap<readonly ResultColumn[], Uint8Array>();
 
 /**
- * Writes Hrana's JSON; `readHranaResults` splits the output into results. In cursor mode each entry
- * is one line. The first line has only its tail, `"cols":[…]}`; the caller adds the rest.
+ * Writes results as Hrana JSON. Use `readHranaResults` to split the output by statement. In cursor
+ * mode, each cursor entry takes one line. The first line of a result is incomplete: it holds only
+ * `"cols":[…]}`, and the caller must prepend the start of that JSON object.
  */
 export class HranaWriter implements RowsWriter {
   readonly #isCursor: boolean;
@@ -154,7 +155,7 @@ export class HranaWriter implements RowsWriter {
     json.mark(MARK.closeObject);
   }
 
-  /** JSON has no infinity, but parsers read an overflowing number as infinity. */
+  /** Writes a REAL. JSON has no infinity, so it is written as 1e999, which parses as infinity. */
   #real(value: number): void {
     if (Number.isFinite(value)) this.#json.real(value);
     else this.#json.ascii(value > 0 ? '1e999' : '-1e999');

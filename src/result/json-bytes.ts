@@ -5,14 +5,17 @@
 
 import { encodeText, LOOP_BYTES_MAX } from '../base/bytes.ts';
 
-/** Small results share memory: allocating for each would cost more than writing it. */
+/**
+ * The size of a slab, a buffer that many small results share. Allocating a buffer for each small
+ * result would take longer than writing the result.
+ */
 const SLAB_BYTES = 65_536;
 
 /** Classifies each byte of a string: 0 is copied as is, 1 needs an escape, 2 is not ASCII. */
 const KIND = new Uint8Array(256).fill(1, 0, 32).fill(2, 128);
 for (const character of '"\\<>&') KIND[character.charCodeAt(0)] = 1;
 
-/** The letter after the backslash, where there is a short escape. */
+/** Maps a character code to the letter of its short JSON escape (`n` for a newline), or to 0. */
 const SHORT_ESCAPE = new Uint8Array(128);
 for (const [character, letter] of ['""', '\\\\', '\bb', '\ff', '\nn', '\rr', '\tt'])
   SHORT_ESCAPE[(character ?? '').charCodeAt(0)] = (letter ?? '').charCodeAt(0);
@@ -35,11 +38,15 @@ const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const ZERO = 0x30;
 
-/** Replaces the shared slab while a writer uses it, so that other writers allocate their own. */
+/**
+ * An empty placeholder for the shared buffer while one writer is using it. Any other writer finds
+ * no room in the placeholder, and allocates its own buffer.
+ */
 const TAKEN = new Uint8Array(0);
 
-/** The memory that small results share, and how much of it is used. */
+/** The buffer that small results share. */
 let slab = new Uint8Array(SLAB_BYTES);
+/** The number of bytes at the start of `slab` that hold finished results. */
 let slabUsed = 0;
 
 /** A buffer that JSON is appended to. */
@@ -119,8 +126,8 @@ export class JsonBytes {
   }
 
   /**
-   * Appends a finite REAL. Go and JavaScript agree on the shortest digits and on where exponents
-   * begin (below 1e-6, from 1e21); they differ on negative zero.
+   * Appends a finite REAL as Go would format it. JavaScript's `String()` gives the same text,
+   * except that it drops the sign of negative zero.
    */
   real(value: number): void {
     this.ascii(value === 0 && Object.is(value, -0) ? '-0' : String(value));
@@ -235,7 +242,7 @@ export class JsonBytes {
   #grow(more: number): void {
     const { length } = this;
     const needed = length + more;
-    // A small result that overflows its slab moves to the start of a new slab.
+    // A small result moves to a new shared buffer. A large one gets a buffer of its own.
     const capacity = needed <= SLAB_BYTES / 2 ? SLAB_BYTES : Math.max(needed, length * 2);
     const grown = new Uint8Array(capacity);
     grown.set(this.#bytes.subarray(this.#start, this.#end));

@@ -9,7 +9,9 @@ export const TYPE = { integer: 1, real: 2, text: 3, blob: 4, null: 5 } as const;
 /** The current row. Columns are numbered from 0. */
 export interface RowSource {
   readonly columnCount: number;
-  /** Returns a `TYPE` code. Call it first, because reading a value may convert its type. */
+  /**
+   * Returns the `TYPE` code of a value. Call before reading the value, which may change its type.
+   */
   typeOf(column: number): number;
   /** Reads an INTEGER, exact up to 2^53. Use `integerText` for larger values. */
   integer(column: number): number;

@@ -4,7 +4,10 @@ import type { RowSource } from './row-source.ts';
 import { RqliteWriter } from './rqlite-writer.ts';
 import { TypedWriter } from './typed-writer.ts';
 
-/** A column of a result. Writers use the identity of the column array as a cache key. */
+/**
+ * A column of a result. Writers cache the encoding of each column array, so pass the same array for
+ * every execution of a statement.
+ */
 export interface ResultColumn {
   readonly name: string;
   /** The declared type, in its original letter case; null for an expression. */
@@ -15,7 +18,10 @@ export interface ResultColumn {
 
 /** The changes made by a statement, and its duration. */
 export interface ChangesResult {
-  /** Whether the statement changed rows. If not, the next two fields are from an earlier one. */
+  /**
+   * Whether the statement changed any rows. If it did not, `lastInsertId` and `rowsAffected` may be
+   * left over from an earlier statement.
+   */
   readonly changed: boolean;
   readonly lastInsertId: bigint;
   readonly rowsAffected: number;
@@ -39,8 +45,8 @@ export interface StatementFailure {
 }
 
 /**
- * Turns the results of the statements of one request into one byte string in the client's own
- * format: the elements of its results array, comma-joined, without the brackets.
+ * Encodes the statement results of one request in the format that the client asked for. For
+ * rqlite's format, the output is the content of the JSON results array, without the brackets.
  *
  * ```ts
  * const writer = createRowsWriter(format);
@@ -62,7 +68,10 @@ export interface RowsWriter {
   close(result: ChangesResult): void;
   /** Writes the description of a statement that was only prepared. */
   describe(description: Description): void;
-  /** Writes an error. `fromRead` is true for a read-only statement, which affects some formats. */
+  /**
+   * Writes an error. `fromRead` is true if the failed statement was read-only, in which case
+   * rqlite's associative format adds an empty list of rows.
+   */
   error(failure: StatementFailure, fromRead: boolean): void;
   /** Records that a statement was skipped because its condition was false. */
   skipped(): void;

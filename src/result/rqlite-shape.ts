@@ -1,10 +1,10 @@
 import { encodeText } from '../base/bytes.ts';
 import type { ResultColumn } from './rows-writer.ts';
 
-/** The conversion that a column's declared type applies to its values. */
+/** How a column's values are converted to JSON. It depends on the declared type of the column. */
 export type ColumnKind = 'plain' | 'boolean' | 'time' | 'text';
 
-/** A key of a row that is encoded as a JSON object. */
+/** The JSON key of one column, used when rows are encoded as objects. */
 export interface Key {
   readonly column: number;
   /** The encoded key: `"name":`. */
@@ -14,7 +14,10 @@ export interface Key {
 const shapes = new WeakMap<readonly ResultColumn[], Shape>();
 const qualifiedShapes = new WeakMap<readonly ResultColumn[], Shape>();
 
-/** Returns the cached shape of `columns`. `isQualified` prefixes each name with its table. */
+/**
+ * Returns the pre-encoded metadata of `columns`, from a cache if possible. If `isQualified` is
+ * true, each column name is prefixed with its table name.
+ */
 export function shapeOf(columns: readonly ResultColumn[], isQualified: boolean): Shape {
   const known = isQualified ? qualifiedShapes : shapes;
   let shape = known.get(columns);
@@ -34,7 +37,10 @@ export class Shape {
   readonly kinds: readonly ColumnKind[];
   /** The encoded start of a result: `"columns":[…],"types":[`. */
   readonly head: Uint8Array;
-  /** The declared types in lower case, as JSON; null if the type comes from the first row. */
+  /**
+   * The declared type of each column as a lowercase JSON string. An entry is null if the column has
+   * no declared type, in which case the type is inferred from the first row.
+   */
   readonly types: readonly (Uint8Array | null)[];
   readonly #columns: readonly ResultColumn[];
   #keys: readonly Key[] | null = null;
@@ -48,7 +54,10 @@ export class Shape {
     this.#columns = columns;
   }
 
-  /** The keys for rows encoded as objects, sorted by name. For duplicate names the last wins. */
+  /**
+   * The JSON keys for rows that are encoded as objects, sorted by name. If several columns have the
+   * same name, only the last one is included.
+   */
   get keys(): readonly Key[] {
     if (this.#keys !== null) return this.#keys;
     const places = new Map(this.#columns.map(({ name }, column) => [name, column]));

@@ -17,7 +17,7 @@ function written(format: Partial<ResultFormat>, write: (writer: RowsWriter) => v
   return new TextDecoder().decode(writer.finish());
 }
 
-/** One result with rows. */
+/** Returns the JSON of a result with the given columns and rows. */
 function rows(
   columns: readonly (readonly [name: string, type: string | null])[],
   list: readonly (readonly ResultValue[])[],
@@ -36,7 +36,7 @@ const CITY = [
   ['name', 'TEXT'],
 ] as const;
 
-test('writes have last_insert_id and rows_affected, zeros left out', () => {
+test('write results include last_insert_id and rows_affected unless they are zero', () => {
   const text = written({}, (writer) => {
     writer.changes({ changed: true, lastInsertId: 0n, rowsAffected: 0, seconds: 1 });
     writer.changes({ changed: true, lastInsertId: 1n, rowsAffected: 1, seconds: 1 });
@@ -55,7 +55,7 @@ test('writes have last_insert_id and rows_affected, zeros left out', () => {
   );
 });
 
-test('rows have columns, types and values, and no values when there are none', () => {
+test('query results have columns and types, and omit "values" if there are no rows', () => {
   assert.equal(
     rows(CITY, [[1n, 'Oslo']]),
     '{"columns":["id","name"],"types":["integer","text"],"values":[[1,"Oslo"]]}',
@@ -65,7 +65,7 @@ test('rows have columns, types and values, and no values when there are none', (
   assert.equal(rows([], [], { associative: true }), '{"rows":[]}');
 });
 
-test('associative rows are objects with sorted keys, and writes say rows:null', () => {
+test('associative rows are objects with sorted keys, and write results have "rows":null', () => {
   const associative = true;
   assert.equal(
     rows(
@@ -95,7 +95,7 @@ test('associative rows are objects with sorted keys, and writes say rows:null', 
   );
 });
 
-test('errors have the names of their result codes when asked, unless they have none', () => {
+test('with errorCodes, errors from SQLite include the names of their result codes', () => {
   const errors = (writer: RowsWriter): void => {
     writer.error({ message: 'UNIQUE constraint failed: t.a', code: 2067 }, false);
     writer.error({ message: 'no such table: x', code: 1 }, true);
@@ -132,7 +132,7 @@ test('timings come last in each result', () => {
   );
 });
 
-test('types come from the declaration, or else from the first row', () => {
+test('a column type is the declared type, or else is inferred from the first row', () => {
   const columns = [
     ['count(*)', null],
     ['a', null],
@@ -180,7 +180,7 @@ test("numbers are printed as Go's encoder does", () => {
     );
 });
 
-test('an infinity fails the whole reply', () => {
+test('an infinite REAL value fails the whole reply, as in rqlite', () => {
   const fails = (value: number): string | null => {
     const writer = createRowsWriter(PLAIN_FORMAT);
     writer.open([{ name: 'a', type: null, table: null }]);
@@ -213,7 +213,7 @@ test('text is escaped as Go does, in values, names and errors', () => {
   );
 });
 
-test('every text reads back as it was', () => {
+test('any string round-trips through the JSON output', () => {
   fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), fc.string({ unit: 'binary' }), (one, two) => {
       const text = rows(
@@ -229,7 +229,7 @@ test('every text reads back as it was', () => {
   );
 });
 
-test('blobs are base64, or arrays of integers, or text where a text is declared', () => {
+test('blobs are written as base64 or integer arrays, or as strings in TEXT columns', () => {
   fc.assert(
     fc.property(fc.uint8Array(), (bytes) => {
       const base64 = Buffer.from(bytes).toString('base64');
@@ -325,7 +325,7 @@ test('resume() continues the output of another writer, even after a failure', ()
   assert.match(String(replyFailure(more(begin(Infinity)))), /unsupported value: \+Inf/);
 });
 
-test('writers that are open at once do not disturb each other', () => {
+test("writers that are open at the same time do not overwrite each other's output", () => {
   const one = createRowsWriter(PLAIN_FORMAT);
   one.error({ message: 'one', code: 2067 }, false);
   const two = createRowsWriter(PLAIN_FORMAT);
@@ -339,7 +339,7 @@ test('writers that are open at once do not disturb each other', () => {
   assert.equal(new TextDecoder().decode(second), '{"error":"two"},{"error":"four"}');
 });
 
-test('each byte that is not UTF-8 gives U+FFFD, escaped as Go does', () => {
+test('each invalid UTF-8 byte is written as an escaped U+FFFD, as in Go', () => {
   const text = (bytes: readonly number[]): string =>
     rows([['a', 'TEXT']], [[Uint8Array.from(bytes)]]);
   assert.match(text([0x41, 0xe2, 0x82, 0x42, 0xff]), /\[\["A\\ufffd\\ufffdB\\ufffd"\]\]/);
@@ -371,7 +371,7 @@ function decodeByByte(bytes: Uint8Array): string {
   return text;
 }
 
-test('a format round-trips through its number', () => {
+test('formatFromNumber() reverses formatToNumber()', () => {
   for (const timings of [false, true])
     for (const associative of [false, true])
       for (const errorCodes of [false, true]) {
@@ -380,7 +380,7 @@ test('a format round-trips through its number', () => {
       }
 });
 
-test('RqliteWriter names the table of a column, and writes integers as texts, when asked', () => {
+test('RqliteWriter can prefix columns with their table, and write integers as strings', () => {
   const text = rows([['id', 'INTEGER']], [[2n ** 62n]], { qualifiedColumns: true });
   assert.match(text, /"columns":\["city\.id"\]/);
   const options = { integerTexts: true, associative: true };

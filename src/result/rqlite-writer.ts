@@ -35,9 +35,11 @@ export class RqliteWriter implements RowsWriter {
   readonly #json = new JsonBytes();
   /** An error that fails the whole reply, and the output length at which it occurred. */
   #failure: { readonly message: string; readonly length: number } | null = null;
-  /** The open result: its columns, the offset of its first JSON member, and its row count. */
+  /** The column metadata of the result that is being written, or null between results. */
   #open: Shape | null = null;
+  /** The output offset just after the opening brace of the current result. */
   #members = 0;
+  /** The number of rows written to the current result. */
   #rows = 0;
 
   constructor(format: ResultFormat) {
@@ -156,7 +158,10 @@ export class RqliteWriter implements RowsWriter {
     this.#json.real(seconds);
   }
 
-  /** Writes the JSON before the rows. Undeclared types are taken from the row `first`. */
+  /**
+   * Writes the column names and types that precede the rows. A column without a declared type gets
+   * the type of its value in the row `first`.
+   */
   #head(shape: Shape, first: RowSource | null): void {
     const json = this.#json;
     if (!this.#format.associative) {

@@ -1,6 +1,6 @@
 /**
- * Times as rqlite shows them: go-sqlite3 turns what is stored in a column declared DATE, DATETIME
- * or TIMESTAMP into a Go time (sqlite3.go, `nextSyncLocked`), and rqlite prints that as RFC 3339.
+ * Formats times as rqlite does. Its driver, go-sqlite3, converts the values of DATE, DATETIME and
+ * TIMESTAMP columns to Go times (sqlite3.go, `nextSyncLocked`), and rqlite prints them as RFC 3339.
  */
 
 /** The value that go-sqlite3 returns for text that it cannot parse as a time. */
@@ -18,7 +18,7 @@ const MILLISECONDS_FROM = 1_000_000_000_000;
 const SECONDS_MIN = -62_167_219_200;
 const SECONDS_MAX = 253_402_300_799;
 
-/** Converts stored text to an RFC 3339 time. Returns `ZERO_TIME` if it cannot be parsed. */
+/** Converts stored text to an RFC 3339 time. Invalid text gives Go's zero time, in the year 1. */
 export function timeOfText(text: string): string {
   const match = TIMESTAMP.exec(text.endsWith('Z') ? text.slice(0, -1) : text);
   if (match === null) return ZERO_TIME;
@@ -37,8 +37,8 @@ export function timeOfText(text: string): string {
 }
 
 /**
- * Converts a stored integer to an RFC 3339 time; null if it is out of range. All values beyond 2^53
- * are out of range, so their rounding does not matter.
+ * Converts a Unix time in seconds or milliseconds to RFC 3339. Returns null if it is outside the
+ * years 0000 to 9999. An integer beyond 2^53 may arrive rounded, but is out of range anyway.
  */
 export function timeOfInteger(value: number): string | null {
   const isMilliseconds = value > MILLISECONDS_FROM || value < -MILLISECONDS_FROM;
@@ -56,7 +56,8 @@ function isDay(year: number, month: number, day: number): boolean {
 }
 
 /**
- * Formats Unix seconds in the proleptic Gregorian calendar (Hinnant, chrono-compatible algorithms).
+ * Formats Unix seconds as `YYYY-MM-DDTHH:MM:SS` in the proleptic Gregorian calendar. The method is
+ * from Hinnant, chrono-compatible algorithms.
  */
 function calendar(seconds: number): string {
   const days = Math.floor(seconds / SECONDS_PER_DAY);

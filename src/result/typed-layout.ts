@@ -25,10 +25,16 @@
 /** The kinds of statement results. */
 export const KIND = { changes: 1, rows: 2, error: 3 } as const;
 
-/** Marks the next row or the end of the rows. Both values differ from `KIND.error`. */
+/**
+ * The byte before each row, and the byte after the last row. A streamed result can have an error in
+ * the same position, so both values must differ from `KIND.error`.
+ */
 export const MARK = { end: 0, row: 1 } as const;
 
-/** The type tag of a value. An INTEGER is `small` (base/bytes.ts) if it fits, otherwise an i64. */
+/**
+ * The type tag of a value. An INTEGER uses the variable-length `small` encoding of base/bytes.ts if
+ * it fits, and eight bytes otherwise.
+ */
 export const TAG = { null: 0, small: 1, int64: 2, real: 3, text: 4, blob: 5 } as const;
 
 /** The terminator of each column name and declared type. */

@@ -8,7 +8,7 @@ import { KIND, MARK, NAME_END, TAG } from './typed-layout.ts';
 export type TypedValue = null | number | bigint | string | Uint8Array;
 
 interface Changes {
-  /** 0 if the statement changed nothing. */
+  /** The number of rows that the statement inserted, updated or deleted. */
   readonly rowsAffected: number;
   readonly lastInsertRowid: number | bigint;
 }
@@ -40,8 +40,8 @@ const KNOWN_MAX = 1000;
 const known = new Map<string, Columns>();
 
 /**
- * Decodes the output of a `TypedWriter`. INTEGERs are numbers if that is exact, otherwise bigints.
- * With `bigints` they are always bigints.
+ * Decodes the output of a `TypedWriter`. An INTEGER becomes a number, or a bigint if a number would
+ * lose precision. If `bigints` is true, every INTEGER becomes a bigint.
  *
  * @throws {QuorliteError} `wrong-version` if `bytes` are malformed
  */
@@ -53,7 +53,9 @@ export function readTyped(bytes: Uint8Array, bigints: boolean): TypedResult[] {
   return results;
 }
 
-/** Decodes a streamed result. Each piece yields a result that holds the next rows. */
+/**
+ * Decodes a result that is streamed in pieces. Each call of `read` returns the rows of one piece.
+ */
 export class PieceReader {
   readonly #bigints: boolean;
   #columns: Columns | null = null;
@@ -135,7 +137,10 @@ function columnsOf(text: string): Columns {
   return columns;
 }
 
-/** Reads rows into `values`. Returns the mark after them, or `MARK.row` if the input ends first. */
+/**
+ * Appends the values of consecutive rows to `values`. Returns the marker byte that follows the last
+ * row, or `MARK.row` if the input ends without one.
+ */
 function readRows(
   reader: ByteReader,
   width: number,
@@ -149,7 +154,7 @@ function readRows(
   return MARK.row;
 }
 
-/** Reads what `writeValue` wrote; see `readTyped` for `bigints`. */
+/** Reads one value with its type tag. If `bigints` is true, even small INTEGERs become bigints. */
 export function readTypedValue(reader: ByteReader, bigints: boolean): TypedValue {
   const tag = reader.u8();
   switch (tag) {

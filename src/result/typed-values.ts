@@ -33,7 +33,7 @@ export function writeValue(bytes: ByteWriter, source: RowSource, at: number): vo
   }
 }
 
-/** Writes an INTEGER as a value. */
+/** Writes an INTEGER with its type tag, in the same encoding as a column value. */
 export function writeInteger(bytes: ByteWriter, value: bigint): void {
   const near = Number(value);
   if (isSmall(near)) bytes.u8(TAG.small).small(near);

@@ -15,7 +15,7 @@ import { writeInteger, writeValues } from './typed-values.ts';
 /** The write buffer is reused by the next writer unless it has grown beyond this size. */
 const KEPT_BYTES_MAX = 1_048_576;
 
-/** A piece is sent when it reaches this size, typically a few thousand rows. */
+/** When streaming, the buffered output is sent at this size, typically a few thousand rows. */
 const PIECE_BYTES = 131_072;
 
 /** The result of a statement that was not executed. */

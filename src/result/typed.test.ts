@@ -59,7 +59,7 @@ test('readTyped() returns integers as numbers where they are exact', () => {
   assert.deepEqual(readTyped(bytes, true)[1], { ...done([], []), lastInsertRowid: 7n });
 });
 
-test('a statement that changed nothing affects no rows', () => {
+test('rowsAffected is 0 for a statement that changed nothing', () => {
   const writer = makeWriter();
   writer.changes({ ...CHANGES, changed: false });
   assert.deepEqual(readTyped(writer.finish(), true), [{ ...done([], []), rowsAffected: 0 }]);
@@ -101,7 +101,7 @@ test('readTyped() throws only the expected error for truncated or random bytes',
   assert.throws(() => readTyped(Uint8Array.of(9), false), { code: 'wrong-version' });
 });
 
-test('a result in pieces has all rows once, and its error at the end', () => {
+test('a streamed result delivers each row once, and can end with an error', () => {
   const pieces: Uint8Array[] = [];
   const format = { ...PLAIN_FORMAT, protocol: 'typed' } as const;
   const writer = createRowsWriter(format, (piece) => pieces.push(piece.slice()));

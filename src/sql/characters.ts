@@ -1,7 +1,7 @@
 /**
- * Character classes of SQLite's tokenizer (tokenize.c: `aiClass`, `sqlite3CtypeMap`), for UTF-16
- * units. SQLite looks at UTF-8 bytes and lets every byte from 0x80 be part of an identifier, so
- * here every unit from 0x80 is one, lone surrogates included.
+ * The character classes of SQLite's tokenizer (tokenize.c: `aiClass`, `sqlite3CtypeMap`), adapted
+ * to UTF-16. SQLite allows any non-ASCII byte in an identifier. Every non-ASCII code unit therefore
+ * counts as an identifier character here, even a lone surrogate.
  */
 
 const SPACE = 1;
@@ -12,7 +12,7 @@ const IDENTIFIER = 8;
 /** SQLite treats this as white space between tokens, and as a letter inside a word. */
 export const BYTE_ORDER_MARK = 0xfeff;
 
-/** In SQLite, this can continue a run of white space but cannot start one. */
+/** SQLite treats a vertical tab as white space only if it follows other white space. */
 export const VERTICAL_TAB = 0x0b;
 
 const CLASSES = classes();
@@ -49,7 +49,7 @@ export function isHexDigit(code: number): boolean {
   return code < 128 && ((CLASSES[code] ?? 0) & HEX_DIGIT) !== 0;
 }
 
-/** Whether `code` may be in an identifier; `$` and digits may, though they cannot begin one. */
+/** Whether `code` can occur in an identifier. Includes `$` and digits, which cannot start one. */
 export function isIdentifier(code: number): boolean {
   return code >= 128 || ((CLASSES[code] ?? 0) & IDENTIFIER) !== 0;
 }
@@ -60,7 +60,7 @@ export function endOfIdentifier(text: string, at: number): number {
   return at;
 }
 
-/** Returns the end of a run of white space that starts at or before `at`. */
+/** Returns the offset of the first character from `at` onwards that is not white space. */
 export function endOfSpace(text: string, at: number): number {
   for (; at < text.length; at++) {
     const code = text.charCodeAt(at);

@@ -12,7 +12,7 @@ test('namesIn() yields words and quoted text, and skips comments and parameters'
   assert.deepEqual(names, ['WITH', '"a b', 'é$1', 'AS', "'it", "'s", '[c', '`d', '1', '5', 'as']);
 });
 
-/** Fragments that can hide a word from SQLite's tokenizer, or appear to. */
+/** SQL fragments that start or end a quote, comment or parameter, or that look as if they did. */
 const HAZARDS = `' '' " \` [ ] -- \n /* */ / * - $ $a( @b::c( :: : # ? ?1 ) ( , x' a1 é`
   .split(' ')
   .concat(' ', '\uFEFF', '\v', '\u00A0');

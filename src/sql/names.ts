@@ -10,7 +10,7 @@ import {
 /** `$` starts a parameter, and may also occur inside an identifier. */
 const DOLLAR = 0x24;
 
-/** A token that can be a keyword or a name. `quote` is its opening quote, or empty. */
+/** A token that can be a keyword or a name. `quote` is its opening quote, or empty if unquoted. */
 export interface Name {
   readonly text: string;
   readonly quote: string;
@@ -32,7 +32,7 @@ export function* namesIn(sql: string): Generator<Name> {
   }
 }
 
-/** A token and where it is in its text. */
+/** An SQL token, with its start and end offsets in the SQL text. */
 export interface Token {
   readonly text: string;
   readonly start: number;
@@ -46,7 +46,7 @@ export function tokensIn(sql: string): readonly Token[] {
     const code = sql.charCodeAt(start);
     let end = endOfToken(sql, start, code);
     const isQuoted = '\'"`'.includes(sql.charAt(start));
-    // A doubled quote is part of the token.
+    // A doubled quote, as in 'it''s', is an escape and does not end the token.
     while (isQuoted && sql.charCodeAt(end) === code) end = endOfToken(sql, end, code);
     const text = sql.slice(start, end);
     if (!isSpace(code) && !/^(?:--|\/\*)/.test(text)) tokens.push({ text, start, end });
@@ -55,7 +55,10 @@ export function tokensIn(sql: string): readonly Token[] {
   return tokens;
 }
 
-/** Where the token that begins at `at` with `code` ends; see `StatementSplitter` for the rules. */
+/**
+ * Returns the end offset of the token that starts at `at`. `code` is its first character. The rules
+ * are the same as in `StatementSplitter`.
+ */
 function endOfToken(sql: string, at: number, code: number): number {
   switch (code) {
     case BYTE_ORDER_MARK:

@@ -129,7 +129,8 @@ test('StatementSplitter agrees with SQLite when tokens are random', () => {
     // A virtual table's arguments may be any tokens, as long as the parentheses are balanced.
     const script = `create virtual table f using fts5(${soup}); select 2`;
     const [source] = splitByEngine(database, script).texts;
-    // A bare semicolon among the arguments: the one case in which sqlite3_complete() disagrees.
+    // Skip invalid SQL, and arguments with an unquoted semicolon. SQLite's parser accepts such a
+    // semicolon, but the splitter ends the statement there, as sqlite3_complete() does.
     if (source === undefined || soup.replaceAll(QUOTED, '').includes(';')) continue;
     requireSame(splitStatements(script)[0]?.text ?? '', source, script);
     compared++;
@@ -152,7 +153,7 @@ test('StatementSplitter returns texts that SQLite prepares with nothing left ove
     }
 });
 
-test('StatementSplitter returns positions when statements have blanks around them', () => {
+test('StatementSplitter reports offsets that exclude surrounding blanks and comments', () => {
   const script = ' ; -- one;\n select 1 ;/* x */; values(2) -- end\n';
   assert.deepEqual(splitStatements(script), [
     { text: 'select 1 ;', start: 12, end: 22 },
@@ -167,7 +168,7 @@ test('StatementSplitter returns nothing when there is no token', () => {
     assert.deepEqual(splitStatements(script), [], JSON.stringify(script));
 });
 
-test('StatementSplitter returns the rest as one statement when something is not closed', () => {
+test('StatementSplitter does not split after an unterminated quote or trigger', () => {
   for (const rest of [`select 'a; b`, 'select [a;', 'create trigger a after insert on t begin x;'])
     assert.deepEqual(
       splitStatements(`select 1;${rest}`).map(({ text }) => text),

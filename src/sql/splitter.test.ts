@@ -44,7 +44,7 @@ test('push() returns a statement as soon as its semicolon arrives', () => {
   assert.equal(splitter.finish(), null);
 });
 
-test('pending() says what is missing when the text stops in the middle', () => {
+test('pending() reports which construct is unfinished at the end of the input', () => {
   const cases: [text: string, pending: Pending | null][] = [
     ['', null],
     ['select 1;\n', null],

@@ -1,10 +1,10 @@
 /**
- * Splits a script that arrives in pieces into statements. Each character is scanned once, however
- * small the pieces are. The scanner carries over only its mode and at most two characters (an
- * incomplete operator or comment mark).
+ * Splits an SQL script into statements. The script may arrive in pieces, and each character is
+ * scanned once, however small the pieces are. The only exception is an ambiguous ending of one or
+ * two characters, such as a `-` that may start a comment, which is scanned with the next piece.
  *
- * It follows SQLite's tokenizer, but only for tokens that can contain a semicolon. A doubled quote
- * is treated as two adjacent strings, which results in the same statement boundaries.
+ * The splitter follows SQLite's tokenizer, but only for tokens that can contain a semicolon. It
+ * reads 'it''s' as two adjacent strings, which gives the same statement boundaries.
  */
 
 import {
@@ -17,7 +17,7 @@ import {
   VERTICAL_TAB,
 } from './characters.ts';
 import {
-  heedsWords,
+  needsKeywords,
   nextState,
   SIGNAL_LENGTH_MAX,
   type Signal,
@@ -41,7 +41,10 @@ export interface ScriptStatement {
 /** The construct that is still unfinished in a script, for display in a prompt. */
 export type Pending = 'statement' | 'trigger' | 'string' | 'name' | 'comment';
 
-/** The kind of token being scanned. `token`: between tokens; `ordinal`: the digits after `?`. */
+/**
+ * What the scanner is currently reading. The mode `token` means that it expects a new token, and
+ * `ordinal` means that it is in the digits of a parameter such as `?12`.
+ */
 type Mode =
   | 'token'
   | 'space'
@@ -53,10 +56,10 @@ type Mode =
   | 'line-comment'
   | 'block-comment';
 
-/** Returned by a step that needs more input to continue. */
+/** Returned in place of an offset when the scanner needs more input to continue. */
 const NEEDS_MORE = -1;
 
-/** The statements of a whole script; the last one needs no semicolon. */
+/** Splits a complete script into statements. The last statement needs no semicolon. */
 export function splitScript(script: string): ScriptStatement[] {
   const splitter = new StatementSplitter();
   const complete = splitter.push(script);
@@ -70,7 +73,7 @@ export class StatementSplitter {
   #state: StatementState = 'start';
   /** In mode `quoted`: the closing quote character. */
   #close = '';
-  /** In mode `word`: the start of the word, long enough to recognize a keyword. */
+  /** The first characters of a word that spans several pieces, enough to recognize a keyword. */
   #word = '';
   /** In mode `parameter`: whether at least one character of the name has been read. */
   #named = false;
@@ -80,14 +83,14 @@ export class StatementSplitter {
   #base = 0;
   /** Where the statement begins in the script; -1 before its first token. */
   #start = -1;
-  /** Where the statement's last token so far ends in the script. */
+  /** The script offset just after the most recent token of the current statement. */
   #end = 0;
-  /** The statement's text in earlier pieces. */
+  /** The parts of the current statement that arrived in earlier pieces. */
   #parts: string[] = [];
   /** Set at the end of the script, when incomplete tokens can get no more input. */
   #final = false;
 
-  /** Takes the next piece; returns the statements it completes, with positions in the script. */
+  /** Adds the next piece of the script, and returns the statements that are now complete. */
   push(text: string): ScriptStatement[] {
     const piece = this.#carry + text;
     const statements: ScriptStatement[] = [];
@@ -246,8 +249,8 @@ export class StatementSplitter {
       if (this.#start < 0) this.#start = this.#base + at;
       return this.#continueWord(piece, at);
     }
-    const heeds = heedsWords(this.#state);
-    return this.#mark(heeds ? signalOfWord(piece.slice(at, end)) : 'other', at, end);
+    const classifies = needsKeywords(this.#state);
+    return this.#mark(classifies ? signalOfWord(piece.slice(at, end)) : 'other', at, end);
   }
 
   #continueWord(piece: string, at: number): number {
@@ -328,7 +331,7 @@ export class StatementSplitter {
   #slash(piece: string, at: number): number {
     if (at + 1 === piece.length && !this.#final) return NEEDS_MORE;
     if (piece.charCodeAt(at + 1) !== 0x2a) return this.#mark('other', at, at + 1);
-    // SQLite treats a comment opener at the very end of the text as a division.
+    // SQLite reads `/*` at the very end of the SQL as two operators, not as a comment.
     if (at + 2 === piece.length) return this.#final ? this.#mark('other', at, at + 1) : NEEDS_MORE;
     this.#mode = 'block-comment';
     return at + 2;

@@ -1,7 +1,7 @@
 /**
  * The state machine of sqlite3_complete() (complete.c), which decides whether a semicolon ends a
- * statement. Only CREATE TRIGGER contains inner semicolons. It ends at the sequence `; END ;`, so
- * the END of a CASE expression does not end it.
+ * statement. Only CREATE TRIGGER contains inner semicolons. A trigger ends at the token sequence `;
+ * END ;`, which cannot be confused with the END of a CASE expression.
  *
  * White space and comments never change the state, so they are not inputs.
  */
@@ -10,10 +10,13 @@
 export type Signal = 'semicolon' | 'other' | 'explain' | 'create' | 'temp' | 'trigger' | 'end';
 
 /**
- * - `start`: before the first token of a statement.
+ * The scanner's position within a statement:
+ * - `start`: before the first token.
  * - `normal`: in a statement that ends at the next semicolon.
- * - `explain`, `create`: after these keywords, while a trigger may still follow.
- * - `trigger`: in a trigger's definition; `semicolon`, `end`: after that token in a trigger.
+ * - `explain`, `create`: after that keyword, when the statement may still be CREATE TRIGGER.
+ * - `trigger`: inside CREATE TRIGGER.
+ * - `semicolon`: inside CREATE TRIGGER, just after a semicolon.
+ * - `end`: inside CREATE TRIGGER, just after `; END`.
  */
 export type StatementState =
   | 'start'
@@ -24,7 +27,7 @@ export type StatementState =
   | 'semicolon'
   | 'end';
 
-/** The state after `signal`; a semicolon that leads to `start` ends the statement. */
+/** Returns the state after the token `signal`. The statement is complete if that is `start`. */
 export function nextState(state: StatementState, signal: Signal): StatementState {
   switch (state) {
     case 'start':
@@ -51,12 +54,12 @@ export function nextState(state: StatementState, signal: Signal): StatementState
   }
 }
 
-/** Whether keywords affect this state. If not, the caller need not classify words. */
-export function heedsWords(state: StatementState): boolean {
+/** Whether a keyword can change `state`. If not, the caller can skip looking for keywords. */
+export function needsKeywords(state: StatementState): boolean {
   return state !== 'normal' && state !== 'trigger';
 }
 
-/** Length of the longest keyword that is a `Signal`. */
+/** The length of TEMPORARY, the longest keyword that the state machine recognizes. */
 export const SIGNAL_LENGTH_MAX = 9;
 
 /** Classifies an unquoted word, ignoring case. */

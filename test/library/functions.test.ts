@@ -142,6 +142,6 @@ test('open() fails when the functions module has an invalid export', async () =>
   const file = join(folder, 'wrong.mjs');
   await writeFile(file, 'export const port = 4001');
   const opened = open({ directory: join(folder, 'data'), functions: pathToFileURL(file) });
-  const message = /^Cannot load functions from \S+wrong\.mjs: export "port": it must be a function/;
+  const message = /^Cannot load functions from \S+wrong\.mjs: export "port" must be a function/;
   await assert.rejects(opened, { code: 'configuration', message });
 });
