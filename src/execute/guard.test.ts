@@ -100,3 +100,13 @@ test('run() drops objects that were created as temp.NAME when the request ends',
     assert.deepEqual((results.at(-1) as { values: unknown }).values, [[7]], sql);
   }
 });
+
+test('run() drops temporary tables even if one is named pragma_temp_store', () => {
+  const client = new Client();
+  client.run(['CREATE TABLE secret(a)']);
+  client.run(['CREATE TEMP TABLE pragma_temp_store(temp_store)', 'CREATE TEMP TABLE secret(a)'], {
+    rights: { reads: [], writes: [] },
+  });
+  client.run(['INSERT INTO secret VALUES (7)']);
+  assert.deepEqual(client.rows('SELECT a FROM main.secret'), [[7]]);
+});

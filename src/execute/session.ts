@@ -12,15 +12,6 @@ import { type Budget, type Limits, NO_CHANGES, type Counters, type Settings } fr
 const LIMIT_LENGTH = 0;
 
 /**
- * A query that returns the SQL for dropping all temporary objects. SQLite drops them whenever
- * `temp_store` changes, so the SQL changes that setting and then restores it.
- */
-const SELECT_DROP = `
-  SELECT format('PRAGMA temp_store = %d; PRAGMA temp_store = %d',
-    iif(temp_store = 2, 1, 2), temp_store)
-  FROM pragma_temp_store`;
-
-/**
  * A connection and its state. Clients share it, so their temporary tables and per-request PRAGMAs
  * are reset when each request ends.
  */
@@ -147,7 +138,11 @@ export class Session {
     }
     if (!this.#hasTemporary) return;
     this.#hasTemporary = false;
-    this.connection.exec(textFrom(this.connection, SELECT_DROP));
+    // SQLite drops all temporary objects when `temp_store` changes, so change it and restore it.
+    // Do not select it from `pragma_temp_store`, because a client can create a table of that name.
+    const current = textFrom(this.connection, 'PRAGMA temp_store');
+    const other = current === '2' ? '1' : '2';
+    this.connection.exec(`PRAGMA temp_store = ${other}; PRAGMA temp_store = ${current}`);
   }
 
   /**
