@@ -201,6 +201,12 @@ export class Executor {
     const { budget, resultBytesMax, rowsMax } = this.#limits;
     const writer = this.#writer;
     const bytesMax = Math.min(resultBytesMax, budget?.resultBytesMax ?? Infinity);
+    // Fail before the statement starts if earlier results have used up the size limit. An interrupt
+    // alone is not enough, because a statement that returns one row finishes without noticing it.
+    if (writer.length > bytesMax) {
+      this.#interrupt();
+      throw new SqliteError(RESULT.interrupt, 'interrupted');
+    }
     let count = 0;
     let isRow = statement.step();
     writer.open(this.#session.guard.describeColumns(statement.columns));

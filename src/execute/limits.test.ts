@@ -322,3 +322,13 @@ test('run() returns the same results however often a request is suspended and re
     { numRuns: 40 },
   );
 });
+
+test('run() limits the total size of many results that have one row each', () => {
+  const client = new Client();
+  const statements = Array.from({ length: 5 }, () => 'SELECT zeroblob(900)');
+  const results = client.run(statements, { mode: 'read', resultBytesMax: 2000 });
+  assert.match(JSON.stringify(results[0]), /"values"/);
+  assert.match(JSON.stringify(results.at(-1)), /result too large/);
+  const budget = { ...PLENTY, resultBytesMax: 2000 };
+  assert.equal(client.try(statements, { mode: 'read', budget }).kind, 'unfinished');
+});
