@@ -94,7 +94,10 @@ export function reachOf(name: string, value: string | null): PragmaReach {
   const folded = name.toLowerCase();
   if (ABOUT_TABLES.has(folded) && value !== null) return 'table';
   if (folded === 'optimize' || (CHANGES.has(folded) && value !== null)) return 'database';
-  if (usePragma(name, value).kind !== 'native') return 'nothing';
+  const use = usePragma(name, value);
+  // Turning deferral off makes SQLite forget pending foreign key violations, so they could commit.
+  if (folded === 'defer_foreign_keys' && use.kind === 'request' && !use.isOn) return 'database';
+  if (use.kind !== 'native') return 'nothing';
   return ABOUT_CONNECTIONS.has(folded) ? 'nothing' : 'schema';
 }
 

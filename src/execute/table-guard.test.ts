@@ -412,3 +412,17 @@ test('rights are checked again when another connection has changed the schema', 
   assert.match(runAs(other, 'SELECT * FROM city', rights), /xyzzy/);
   assert.match(runAs(other, 'SELECT * FROM secret', rights), DENIED);
 });
+
+test('a restricted client cannot bypass foreign keys by turning deferral off again', () => {
+  const shared = new Client();
+  shared.run([
+    'PRAGMA foreign_keys = ON',
+    'CREATE TABLE t(id INTEGER PRIMARY KEY, up REFERENCES t)',
+  ]);
+  const rights = { reads: ['t'], writes: ['t'] };
+  const begin = 'BEGIN; PRAGMA defer_foreign_keys = ON; INSERT INTO t VALUES (1, 9)';
+  assert.match(runAs(shared, `${begin}; PRAGMA defer_foreign_keys = OFF; COMMIT`, rights), DENIED);
+  assert.deepEqual(shared.rows('SELECT id FROM t'), []);
+  runAs(shared, `${begin}; INSERT INTO t VALUES (9, 1); COMMIT`, rights);
+  assert.deepEqual(shared.rows('SELECT id FROM t'), [[1], [9]]);
+});
