@@ -128,3 +128,9 @@ test('dump() can write selected tables, along with their indexes and shadow tabl
     message: 'no such table: missing',
   });
 });
+
+test('dump() writes tables that are named like properties of Object.prototype', () => {
+  const source = openEmpty();
+  source.exec('CREATE TABLE constructor(a); INSERT INTO constructor VALUES (7)');
+  assert.equal(load(dumpOf(source)).prepare('SELECT a FROM constructor').get()?.['a'], 7);
+});

@@ -53,10 +53,10 @@ const COLUMNS = `SELECT group_concat(format('"%w"', name)) FROM pragma_table_inf
  * The internal SQLite tables that are dumped, each with the SQL that must run before its rows are
  * inserted. All other internal tables are skipped.
  */
-const INTERNAL: Readonly<Record<string, string>> = {
-  sqlite_sequence: 'DELETE FROM sqlite_sequence;\n',
-  sqlite_stat1: 'ANALYZE sqlite_schema;\n',
-};
+const INTERNAL: ReadonlyMap<string, string> = new Map([
+  ['sqlite_sequence', 'DELETE FROM sqlite_sequence;\n'],
+  ['sqlite_stat1', 'ANALYZE sqlite_schema;\n'],
+]);
 
 /**
  * Passes an SQL dump of `tables` to `send` in chunks. An empty list dumps the whole database.
@@ -97,7 +97,7 @@ class Dump {
   }
 
   #table(name: string, sql: string): void {
-    const internal = INTERNAL[name];
+    const internal = INTERNAL.get(name);
     if (internal === undefined && name.startsWith('sqlite_')) return;
     if (/^CREATE VIRTUAL TABLE/i.test(sql)) {
       this.#virtualTable(name, sql);
