@@ -108,3 +108,15 @@ test('run() evaluates conditions on earlier statements after a request is resume
   );
   assert.equal(succeeded(results), 'x-o-o-');
 });
+
+test('run() does not evaluate a condition again when it resumes within an SQL text', () => {
+  const budget = {
+    steps: 1_000,
+    ms: 1_000,
+    valueBytesMax: 1_000,
+    resultBytesMax: 10_000,
+    isSpent: () => false,
+  };
+  const statements = [['BEGIN'], [`COMMIT; ${LONG}`, not(AUTOCOMMIT)]] as const;
+  assert.equal(succeeded(run(new Client(), statements, { ...DEFAULT_LIMITS, budget })), 'oo');
+});

@@ -164,7 +164,8 @@ export class Request {
 
   /** Whether the statement has no condition, or its condition holds. */
   #isWanted({ condition }: Statement): boolean {
-    if (condition === undefined) return true;
+    // If the request resumes in the middle of an SQL text, the condition held when the text began.
+    if (condition === undefined || this.#from > 0) return true;
     const isAutocommit = this.#opened === null;
     return this.#outcomes.meet(condition, { next: this.#text, isAutocommit });
   }
