@@ -75,7 +75,7 @@ test('encoded changes match the golden bytes', () => {
   ]);
 });
 
-test('splitting into pieces preserves changes, and cut() removes them', () => {
+test('ChangesWriter writes the same changes with any piece size, also after cut()', () => {
   const [one, many] = [new ChangesWriter(1e9), new ChangesWriter(10)];
   for (const writer of [one, many]) {
     write(writer);

@@ -1,17 +1,18 @@
 /**
- * The history is stored in files `changes-INDEX.log`, as appended blocks. A block, little
- * endian:
+ * The history of row changes is stored in files named `changes-INDEX.log`. Each file is a sequence
+ * of blocks with this layout (little endian):
  *
  *     u32    magic            "QLC1"
  *     u32    payload bytes
- *     u53    after            the block has all changes after this entry
- *     u53    through          up to this one
- *     u53    clock            of the newest change, milliseconds since 1970
+ *     u53    after            the block has all changes after this log index ...
+ *     u53    through          ... up to and including this log index
+ *     u53    clock            time of the newest change, in milliseconds since 1970
  *     u32    checksum         of the payload
  *     u32    checksum         of the 36 bytes before
  *     payload                 records (record.ts)
  *
- * A crash can leave a partial last block. It is discarded: the log still has those entries.
+ * A crash can leave the last block incomplete. Discarding that block is safe, because its changes
+ * are recovered from the replicated log.
  */
 
 import { ByteReader, ByteWriter } from '../base/bytes.ts';
@@ -83,8 +84,8 @@ export class HistoryFiles {
   }
 
   /**
-   * Reads the records after `index` from the first block that extends past it; there may be none.
-   * Returns null if that block is damaged or does not exist.
+   * Finds the first block that ends after log entry `index`, and reads its records after that
+   * entry. The list can be empty. Returns null if the block is damaged or does not exist.
    */
   readAfter(index: Index): HistoryPart | null {
     const block = this.#blocks.find(({ through }) => through > index);
@@ -93,7 +94,10 @@ export class HistoryFiles {
     return { records: records.filter((record) => record.index > index), through: block.through };
   }
 
-  /** Appends a block with the changes after index `after`. With `isLast`, also syncs the file. */
+  /**
+   * Appends a block with the changes after log index `after`. Syncs the file if it is now full, or
+   * if `isLast` says that the caller has no more blocks to append.
+   */
   *append({ records, through }: HistoryPart, after: Index, isLast: boolean): Task<void> {
     const { disk, clock, path: directory } = this.#place;
     const last = this.#blocks.at(-1);
@@ -122,7 +126,10 @@ export class HistoryFiles {
     if (isNew) yield (resume) => disk.syncDirectorySoon(directory, resume);
   }
 
-  /** Removes the oldest files until the rest fit in `maxBytes` and none predates `sinceMs`. */
+  /**
+   * Removes the oldest files until the rest fit in `maxBytes`. Also removes files whose newest
+   * change was made before the time `sinceMs`.
+   */
   prune(maxBytes: number, sinceMs: number): void {
     let bytes = this.#blocks.reduce((sum, { length }) => sum + length, 0);
     while (this.#blocks.length > 0) {

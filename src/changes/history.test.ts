@@ -66,7 +66,8 @@ test('a history has every change exactly once after any crash', () => {
         log.push({ records: parts, through: last });
       } else if (what < 8) {
         assert.equal(save(history), null);
-        // The database checkpoint follows, unless the power fails first.
+        // The database writes its checkpoint after saving the history. Sometimes skip that step, as
+        // a power failure would.
         if (below(random, 3) > 0) checkpoint = last;
         log = log.filter(({ through }) => through > checkpoint);
       } else {
@@ -109,11 +110,11 @@ test('a history restarts after an unrecorded change', () => {
   history.add([recordOf(4)], 4);
   assert.deepEqual([indexesAfter(history, 2), indexesAfter(history, 3)], [null, [4]]);
   save(history);
-  // The database is newer than its history: files were lost, or changes were not kept.
+  // A history that ends before the database's index has a gap, so it is discarded on opening.
   assert.deepEqual([open(disk, 4).after, open(disk, 9).after], [3, 9]);
 });
 
-test('a full disk leaves a history as it was, and the next try saves it', () => {
+test('save() loses no changes when the disk is full, and succeeds when retried', () => {
   const disk = testDisk(clock);
   const history = open(disk, 0);
   history.add([recordOf(1, 5000)], 1);
@@ -125,7 +126,7 @@ test('a full disk leaves a history as it was, and the next try saves it', () => 
   assert.deepEqual(indexesAfter(open(disk, 1), 0), [1]);
 });
 
-test('a damaged block is noticed, and nothing else is lost', () => {
+test('a history detects a damaged block, and can still read the blocks after it', () => {
   const disk = testDisk(clock);
   const history = open(disk, 0);
   for (const index of [1, 2, 3]) {

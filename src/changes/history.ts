@@ -4,7 +4,10 @@ import type { Task } from '../storage/task.ts';
 import { HistoryFiles, type HistoryPart, type HistoryPlace } from './history-files.ts';
 import type { ChangeRecord } from './record.ts';
 
-/** Target size of a block and of a `read` result. Processing one takes 1 to 2 ms. */
+/**
+ * The approximate number of bytes of changes that are written or read in one step. A step of this
+ * size takes 1 to 2 ms.
+ */
 const PART_BYTES = 1_048_576;
 
 /** The retention limits of a change history. */
@@ -25,19 +28,24 @@ export interface HistoryLimits {
  */
 export class ChangeHistory {
   readonly #files: HistoryFiles;
-  /** The changes not yet written to files: those in (`#saved`, `#through`]. */
+  /** The changes not yet written to files, from log index `#saved + 1` to `#through`. */
   #recent: ChangeRecord[] = [];
   #saved: Index;
   #through: Index;
   /** Incremented each time the history restarts. */
-  #life = 0;
+  #restarts = 0;
 
-  /** `index` is the applied index of the database on disk. @throws {QuorliteError} `disk` */
+  /**
+   * Opens the history. `index` is the last log entry that the database file includes.
+   *
+   * @throws {QuorliteError} `disk`
+   */
   constructor(place: HistoryPlace, index: Index) {
     this.#files = new HistoryFiles(place);
     const found = this.#files.through ?? 0;
     if (found < index) this.#files.clear();
-    // The files may be ahead of the database; the log will replay those entries.
+    // The history files may be ahead of the database file. The entries in between will be applied
+    // again, and `add` will skip them.
     this.#saved = Math.max(found, index);
     this.#through = this.#saved;
   }
@@ -56,7 +64,7 @@ export class ChangeHistory {
 
   /** Discards the history and restarts it after log entry `index`. */
   begin(index: Index): void {
-    this.#life++;
+    this.#restarts++;
     if (this.#recent.length > 0) this.#recent = [];
     if (this.#files.after !== null) this.#files.clear();
     this.#saved = index;
@@ -76,15 +84,16 @@ export class ChangeHistory {
 
   /** Writes the changes in memory durably to disk, and removes files beyond the limits. */
   *save({ isKept, maxBytes, sinceMs }: HistoryLimits): Task<void> {
-    const life = this.#life;
+    const restarts = this.#restarts;
     const through = this.#through;
     const isEmpty = this.#recent.length === 0 && this.#files.after === null;
-    // Write a block even without changes, so that the next startup does not see a gap.
+    // Write a block even if no rows changed. At startup, history files that end before the
+    // database's checkpoint are discarded as incomplete.
     while (this.#saved < through && !(isEmpty && !isKept)) {
       const part = this.#recentFrom(0);
       const isLast = part.through >= through;
       yield* this.#files.append(part, this.#saved, isLast);
-      if (life !== this.#life) return;
+      if (restarts !== this.#restarts) return;
       this.#recent.splice(0, part.records.length);
       this.#saved = part.through;
     }

@@ -40,7 +40,7 @@ export function rowJson(
   return `{${fields.join()}}`;
 }
 
-/** Encodes a value as JSON; see `rowJson` for `blobs`. */
+/** Encodes a value as JSON. `blobs` selects `{"base64":"…"}` or a plain base64 string. */
 export function valueJson(value: TypedValue, blobs: 'object' | 'text'): string {
   if (value instanceof Uint8Array) {
     const text = `"${Buffer.from(value).toString('base64')}"`;

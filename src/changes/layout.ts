@@ -1,22 +1,23 @@
 /**
  * The encoding of the row changes of one log entry, little endian:
  *
- *     u8     version           1; a newer one is refused
- *     u8     flags             1: there may be an item `schema`; other bits are reserved
+ *     u8     version           currently 1; readers reject newer versions
+ *     u8     flags             bit 0 is set if a `schema` item may follow; other bits are reserved
  *     varint number of tables, each: varint length in bytes; newer versions may append fields
  *       text   name
- *       varint number of columns, each: text name, varint 2 * its place in the primary key, from 1
- *         on, or 0; + 1 when it is generated: readers leave its values out
+ *       varint number of columns, each: text name, varint 2 * K + G
+ *         K is the column's 1-based position in the primary key, or 0 if it is not in the key
+ *         G is 1 for a generated column, whose values readers omit, and otherwise 0
  *     items, each: u8 KIND, then
  *       insert: varint table, rowid after, a value for each column
  *       delete: varint table, rowid before, a value for each column
  *       update: varint table, rowid before, a value for each column, rowid after,
- *         and for each column whose value has changed: varint column from 1 on, value; then u8 0
+ *         and for each column whose value has changed: varint 1-based column, value; then u8 0
  *       schema: text SQL that has changed the schema
- *       end:    nothing: the transaction is complete
+ *       end:    no data; marks the end of a transaction
  *
- * Values and rowids are those of result/typed-layout.ts. A transaction that takes several entries
- * has its `end` in the last one.
+ * Values and rowids are encoded as described in result/typed-layout.ts. If a transaction spans
+ * several log entries, only the last entry has its `end` item.
  */
 
 /** The version of the row change encoding that this build writes. It rejects newer versions. */
@@ -25,5 +26,5 @@ export const CHANGES_VERSION = 1;
 /** The bits of the `flags` byte of encoded row changes. */
 export const FLAG = { schema: 1 } as const;
 
-/** The type codes of items. */
+/** The first byte of each item in encoded row changes, which identifies the item's type. */
 export const KIND = { insert: 1, delete: 2, update: 3, schema: 4, end: 5 } as const;

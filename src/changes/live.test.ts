@@ -89,7 +89,7 @@ class Scene {
   values: LiveRows['values'] = [1];
   readonly told: LiveChange[] = [];
   readonly errors: unknown[] = [];
-  /** Delays the answer to a read. */
+  /** Called for each read. The read does not finish until the returned promise resolves. */
   onRead: (sql: string) => Promise<void> = () => Promise.resolve();
   #asked: PromiseWithResolvers<HistoryPart> | null = null;
   readonly #context: TestContext;
@@ -133,7 +133,10 @@ class Scene {
     await immediate();
   }
 
-  /** Changes the result, delivers `news`, and waits until the live query reports it. */
+  /**
+   * Sets the query result to `values`, and answers the pending request for changes with `news`.
+   * Then waits until the live query reports the new result.
+   */
   async change(values: LiveRows['values'], news: Uint8Array | Error): Promise<void> {
     await this.until(() => this.told.length > 0);
     const { length } = this.told;
@@ -148,7 +151,7 @@ class Scene {
   }
 }
 
-test('the tables of a query are looked up again when changes are missing', async (t) => {
+test('the tables of a query are looked up again after a gap in the change history', async (t) => {
   const scene = new Scene(t);
   scene.add();
   await scene.until(() => scene.told.length === 1);
@@ -157,7 +160,7 @@ test('the tables of a query are looked up again when changes are missing', async
   await scene.change([3], insertInto('b'));
 });
 
-test('the tables of a query are looked up again when the schema changes meanwhile', async (t) => {
+test('the table lookup is repeated if the schema changes during the lookup', async (t) => {
   const scene = new Scene(t);
   const writer = new ChangesWriter(1000);
   writer.schema('CREATE VIEW shown AS SELECT v FROM b');
@@ -180,7 +183,7 @@ test('a query ends when its database is dropped', async (t) => {
   assert.deepEqual(scene.errors, [error]);
 });
 
-test('equal rows take linear time', async (t) => {
+test('a result with many identical rows is processed in linear time', async (t) => {
   const scene = new Scene(t);
   scene.values = Array.from({ length: 10_000 }, () => 1);
   const before = process.cpuUsage();
@@ -214,7 +217,7 @@ test('slow queries on a busy table do not starve other queries', async (t) => {
   assert.ok(hasRun);
 });
 
-test('a result of few rows and many bytes is refused', async () => {
+test('a live query fails if its result exceeds the byte limit, even with one row', async () => {
   const read = () => Promise.resolve({ columns: ['v'], values: [new Uint8Array(9_000_000)] });
   const queries = new LiveQueries<readonly []>({ changes: new Source().changes, read });
   const first = new Promise((onChange, onError) => {

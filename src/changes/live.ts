@@ -16,13 +16,14 @@ const WAIT_MS = 5000;
 const PAUSE_MS = 20;
 
 /** Minimum delay between two runs of the same query. */
-const AGAIN_MS = 50;
+const RERUN_DELAY_MS = 50;
 
 /** Maximum number of queries that run concurrently. */
 const RUNNING_MAX = 4;
 
-/** Size limits of one result, because results are kept in memory. */
+/** Maximum number of rows in a live query's result. The whole result is kept in memory. */
 const ROWS_MAX = 10_000;
+/** Maximum size of a live query's result, in MiB. */
 const MIB_MAX = 8;
 
 /** Lists the tables that a statement reads, except virtual tables. */
@@ -31,7 +32,8 @@ const TABLES = `SELECT DISTINCT lower(s.tbl_name) FROM tables_used(?1) AS u
 
 /**
  * Lists the tables that a statement reads and whose changes are not recorded. SQLite's bytecode
- * identifies a virtual table only by its address, which is constant within a connection.
+ * identifies a virtual table by its memory address, not by its name. To find the name, this query
+ * compiles a SELECT for each virtual table and compares the addresses.
  */
 const UNRECORDED = `
   WITH opened AS MATERIALIZED (SELECT p4 FROM bytecode(?1) WHERE opcode = 'VOpen')
@@ -97,8 +99,8 @@ interface Followed<Parameters> {
   tables: Pick<ReadonlySet<string>, 'has'> | null;
   /** The last reported result; null before the first run. */
   rows: Rows | null;
-  /** A table that the query reads has changed since its last run. */
-  isOld: boolean;
+  /** Whether the query must run again, because a table that it reads may have changed. */
+  isStale: boolean;
   isRunning: boolean;
 }
 
@@ -110,7 +112,7 @@ export class LiveQueries<Parameters> {
   readonly #source: LiveSource<Parameters>;
   readonly #followed = new Set<Followed<Parameters>>();
   #running = 0;
-  /** The last log index processed. Queries do not run while it is unknown (null). */
+  /** The log index up to which changes have been read. Queries do not run while it is null. */
   #index: Index | null = null;
   #isFollowing = false;
 
@@ -120,7 +122,7 @@ export class LiveQueries<Parameters> {
 
   /** Starts a live query. Returns a function that cancels it. */
   add(query: LiveQuery<Parameters>): () => void {
-    const followed = { query, tables: null, rows: null, isOld: true, isRunning: false };
+    const followed = { query, tables: null, rows: null, isStale: true, isRunning: false };
     this.#followed.add(followed);
     if (!this.#isFollowing) void this.#follow();
     else this.#runSome();
@@ -135,7 +137,7 @@ export class LiveQueries<Parameters> {
         const timeoutMs = after === null ? 0 : WAIT_MS;
         const { records, through } = await this.#source.changes({ after, timeoutMs });
         this.#index = through;
-        if (records.length > 0) this.#note(records);
+        if (records.length > 0) this.#markStale(records);
         if (after === null) this.#forgetTables();
         this.#runSome();
         if (records.length > 0) await delay(PAUSE_MS);
@@ -146,14 +148,14 @@ export class LiveQueries<Parameters> {
           for (const followed of this.#followed) this.#fail(followed, error);
         // Changes may have been missed, so all queries must run again.
         this.#index = null;
-        await delay(AGAIN_MS);
+        await delay(RERUN_DELAY_MS);
       }
     }
     this.#index = null;
     this.#isFollowing = false;
   }
 
-  #note(records: readonly ChangeRecord[]): void {
+  #markStale(records: readonly ChangeRecord[]): void {
     const changed = new Set<string>();
     let isNewSchema = false;
     for (const { bytes } of records) {
@@ -165,7 +167,7 @@ export class LiveQueries<Parameters> {
     for (const followed of this.#followed) {
       if (isNewSchema) followed.tables = null;
       const { tables } = followed;
-      followed.isOld ||= tables === null || names.some((name) => tables.has(name));
+      followed.isStale ||= tables === null || names.some((name) => tables.has(name));
     }
   }
 
@@ -173,7 +175,7 @@ export class LiveQueries<Parameters> {
   #forgetTables(): void {
     for (const followed of this.#followed) {
       followed.tables = null;
-      followed.isOld = true;
+      followed.isStale = true;
     }
   }
 
@@ -182,7 +184,7 @@ export class LiveQueries<Parameters> {
     if (index === null) return;
     for (const followed of this.#followed) {
       if (this.#running >= RUNNING_MAX) return;
-      if (followed.isOld && !followed.isRunning) void this.#run(followed, index);
+      if (followed.isStale && !followed.isRunning) void this.#run(followed, index);
     }
   }
 
@@ -190,7 +192,7 @@ export class LiveQueries<Parameters> {
     const { sql, parameters, key, onChange } = followed.query;
     this.#running++;
     followed.isRunning = true;
-    followed.isOld = false;
+    followed.isStale = false;
     followed.tables ??= ALL_TABLES;
     try {
       const rows = rowsOf(await this.#source.read(sql, parameters, index), key);
@@ -209,14 +211,14 @@ export class LiveQueries<Parameters> {
     if (this.#followed.delete(followed)) this.#followed.add(followed);
     this.#running--;
     this.#runSome();
-    await delay(AGAIN_MS);
+    await delay(RERUN_DELAY_MS);
     followed.isRunning = false;
     this.#runSome();
   }
 
   /** Returns the tables that `sql` reads. @throws {QuorliteError} if one cannot be watched */
   async #tablesOf(sql: string, index: number): Promise<ReadonlySet<string>> {
-    // SQLite names the tables of the first statement only.
+    // SQLite's `tables_used` looks only at the first statement, so reject SQL that has several.
     const splitter = new StatementSplitter();
     if (splitter.push(sql).length + (splitter.finish() === null ? 0 : 1) > 1)
       throw new QuorliteError(
@@ -228,7 +230,7 @@ export class LiveQueries<Parameters> {
     );
     const [table] = unrecorded?.values ?? [];
     if (table === undefined) return new Set(names?.values.map(String));
-    const reason = 'changes of virtual tables and internal tables are not recorded';
+    const reason = 'changes to virtual tables and internal tables are not recorded';
     const text = `Cannot run a live query on ${String(table)}: ${reason}`;
     throw new QuorliteError('invalid-request', text);
   }

@@ -20,14 +20,15 @@ export type Change =
 
 /** A row before or after a change. */
 export interface ChangedRow {
-  /** 0 in a table without rowids. */
+  /** The rowid, or 0 in a WITHOUT ROWID table. */
   readonly rowid: number | bigint;
   readonly values: RowValues;
 }
 
 /**
- * Decodes the output of `ChangesWriter` item by item; null marks the end of a transaction. Integers
- * are numbers if that is exact, otherwise bigints. With `bigints` they are always bigints.
+ * Decodes the output of `ChangesWriter` item by item. A null item marks the end of a transaction.
+ * An integer is returned as a number if it fits exactly, and otherwise as a bigint. If `bigints` is
+ * true, all integers are bigints.
  *
  * Reading stops at malformed data or an unknown version; check `isWhole` afterwards.
  */
@@ -35,7 +36,7 @@ export class ChangesReader {
   readonly #reader: ByteReader;
   readonly #bigints: boolean;
   readonly #tables: ChangedTable[] = [];
-  /** False if the items are known to contain no schema change. */
+  /** Whether the input may contain a schema change. If false, it has only row changes. */
   readonly mayChangeSchema: boolean;
 
   constructor(bytes: Uint8Array, bigints = false) {

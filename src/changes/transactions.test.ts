@@ -18,7 +18,7 @@ function tableOf(name: string, keyPlace: number): WrittenTable {
   return { bytes: encodeTable({ name, columns }), place: -1 };
 }
 
-/** An entry with transactions, each a list of values that are inserted. */
+/** Builds the change record of one log entry. Each transaction inserts the listed values. */
 function recordOf(index: number, transactions: readonly (readonly bigint[])[]): ChangeRecord {
   const writer = new ChangesWriter(1e9);
   const table = tableOf('t', 1);
@@ -49,7 +49,7 @@ test('a reader can resume after any transaction id', () => {
   for (const id of ['', 'x', '7.', '-1', '7.1.1', '1e3']) assert.equal(parsePosition(id), null, id);
 });
 
-test('a large transaction comes in parts, of which the last one has an id', () => {
+test('a large transaction is split into parts, and only the last part has an id', () => {
   const values = Array.from({ length: 2500 }, (_, at) => BigInt(at));
   const parts = read('0', [recordOf(7, [[1n], values])]);
   assert.deepEqual(

@@ -32,14 +32,17 @@ export class TransactionReader {
   #changes: Change[] = [];
   #isInTransaction = false;
 
-  /** `start` comes from `parsePosition`. Changes that `wants` rejects are skipped. */
+  /** Reads from `start`, a result of `parsePosition`. Skips changes for which `wants` is false. */
   constructor(start: Position, wants: (change: Change) => boolean, bigints = false) {
     this.#bigints = bigints;
     this.#start = start;
     this.#wants = wants;
   }
 
-  /** The last record ended within a transaction: a reader that resumes there misses changes. */
+  /**
+   * Whether the last record read ended in the middle of a transaction. If so, its index is not a
+   * safe place to resume, because the first part of the transaction would be missed.
+   */
   get isInTransaction(): boolean {
     return this.#isInTransaction;
   }
@@ -77,7 +80,10 @@ export function parsePosition(id: string): Position | null {
   return { index: Number(index), count: Number(count) };
 }
 
-/** Returns a filter for schema changes and changes to `tables`. An empty list accepts all. */
+/**
+ * Returns a filter that accepts schema changes and changes to `tables`. If `tables` is empty, the
+ * filter accepts every change.
+ */
 export function wantsTables(tables: readonly string[]): (change: Change) => boolean {
   const names = new Set(tables.map(foldName));
   if (names.size === 0) return () => true;

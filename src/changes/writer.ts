@@ -10,7 +10,7 @@ const KEPT_BYTES_MAX = 1_048_576;
 export interface WrittenTable {
   /** The table's description, encoded by `encodeTable`. */
   readonly bytes: Uint8Array;
-  /** The table's position among those written since `ChangesWriter.take`; -1 if not written. */
+  /** The table's position in the table list of the writer's current output; -1 if not listed. */
   place: number;
 }
 
@@ -28,7 +28,7 @@ export class ChangesWriter {
   #items = new ByteWriter(4096);
   #tables: WrittenTable[] = [];
   #flags = 0;
-  /** The end offsets of all pieces except the last. */
+  /** The byte offsets at which `take` will split the output into pieces. */
   #ends: number[] = [];
 
   constructor(pieceBytes: number) {

@@ -22,7 +22,7 @@ export interface GrpcService extends ServiceName {
 /** What a listener serves, and its limits. */
 export interface GrpcListenerOptions {
   readonly services: readonly GrpcService[];
-  /** The largest message from a client; default 4 MiB. */
+  /** Maximum size of a message from a client; default 4 MiB. */
   readonly messageBytesMax?: number;
   /** Maximum number of connections; default 1,024. Further ones are closed immediately. */
   readonly connectionsMax?: number;
@@ -34,7 +34,7 @@ export interface GrpcListenerOptions {
   readonly secure?: ((socket: Socket, serve: (secure: Socket) => void) => void) | undefined;
 }
 
-/** A gRPC server that listens. */
+/** A running gRPC server. */
 export interface GrpcListener {
   /** The listening address, with the port that was actually bound. */
   readonly address: Address;
@@ -44,7 +44,7 @@ export interface GrpcListener {
 
 const CONNECTION_OPTIONS = {
   'grpc.enable_channelz': 0,
-  // Clients queue further calls themselves.
+  // Limit the concurrent calls per connection. gRPC clients queue any calls beyond the limit.
   'grpc.max_concurrent_streams': 256,
   // A connection that does not answer a ping is closed, which cancels its calls.
   'grpc.keepalive_time_ms': 30_000,
@@ -54,9 +54,9 @@ const CONNECTION_OPTIONS = {
 };
 
 /**
- * Serves `services` and server reflection on `host:port`; port 0 is any free one.
+ * Serves `services` and gRPC server reflection on `host:port`. Port 0 selects a free port.
  *
- * @throws {QuorliteError} `address` when it cannot listen there
+ * @throws {QuorliteError} `address` if the server cannot listen on the address
  *
  * @example
  * const listener = await listenGrpc('localhost:50051', { services });
@@ -105,7 +105,7 @@ export async function listenGrpc(
   return { address: formatAddress({ host: target.host, port }), stop };
 }
 
-/** The server without a listener, for a caller that injects connections itself. */
+/** Creates a gRPC server that opens no port. The caller accepts connections and passes them in. */
 export function makeServer({
   services,
   messageBytesMax,

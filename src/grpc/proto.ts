@@ -7,7 +7,7 @@ import { assert } from '../base/assert.ts';
 /** The `proto` directory. The same relative path works from `src` and from `dist`. */
 const DIRECTORY = fileURLToPath(new URL('../../proto', import.meta.url));
 
-/** A service in a file of the package's directory `proto`. */
+/** Identifies a gRPC service that is defined in this package's `proto` directory. */
 export interface ServiceName {
   /** The path of the `.proto` file, such as `resqlite/raft.proto`. */
   readonly file: string;
@@ -16,9 +16,9 @@ export interface ServiceName {
 }
 
 /**
- * Reads files of the directory `proto`. In decoded messages, fields keep their declared names,
- * missing fields have their defaults (null for a message), 64-bit integers and enums are strings,
- * and a `oneof` is a field with the name of the member that is set.
+ * Loads files from the `proto` directory. In decoded messages, fields keep their declared names,
+ * and missing fields have their defaults (null for a message). Enums and 64-bit integers are
+ * strings. Each `oneof` adds a property whose value is the name of the field that is set.
  *
  * @example
  * const definitions = loadProtos(['resqlite/raft.proto']);
@@ -29,8 +29,8 @@ export function loadProtos(files: readonly string[]): PackageDefinition {
 }
 
 /**
- * The methods of a service, for a server or a client. A server may respond with an encoded
- * message instead of an object.
+ * Loads the definition of a service, for a server or a client. With this definition, a server's
+ * handler may return already encoded bytes instead of a message object.
  *
  * @example
  * const Client = makeClientConstructor(loadService(RAFT_SERVICE), RAFT_SERVICE.name);

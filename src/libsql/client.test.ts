@@ -30,7 +30,7 @@ function insert(name: string): { sql: string; args: string[] } {
   return { sql: 'INSERT INTO t (name) VALUES (?)', args: [name] };
 }
 
-test('rows have positions and names, and the first duplicate name wins', async () => {
+test('row values are accessible by position and name; the first duplicate name wins', async () => {
   const { client } = await open();
   const written = await client.execute(insert('a'));
   assert.deepEqual([written.rowsAffected, written.lastInsertRowid, written.rows], [1, 1n, []]);

@@ -40,7 +40,7 @@ export class LibsqlClient extends LibsqlQueries {
   readonly #parts: Parts;
   readonly #intMode: IntMode;
 
-  /** Applications call `toLibsql` instead. */
+  /** For internal use. Applications create a client with `toLibsql`. */
   constructor(parts: Parts, intMode: IntMode) {
     super(async (statements, isAtomic) => {
       const question = questionOf(statements, {}, parts.defaults);
@@ -103,7 +103,7 @@ export class LibsqlClient extends LibsqlQueries {
   close(): void {
     this.closed = true;
     this.#parts.port.close().catch(() => {
-      // The caller has already returned, so the error cannot be reported.
+      // `close` has already returned, so there is no way to report the error to its caller.
     });
   }
 }

@@ -11,7 +11,7 @@ export class LibsqlError extends Error {
   /** Zero-based position of the failed statement in its batch. */
   readonly statementIndex?: number;
 
-  /** `cause` is quorlite's own error. */
+  /** `cause` is the quorlite error that this error wraps, if any. */
   constructor(message: string, code: string, cause?: QuorliteError) {
     super(`${code}: ${message}`, { cause });
     this.code = code;

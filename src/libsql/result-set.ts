@@ -9,7 +9,7 @@ export class ResultSet {
   columnTypes: string[];
   rows: Row[];
   rowsAffected: number;
-  /** Undefined when nothing was changed. */
+  /** The rowid of the last inserted row. Undefined if the statement changed no rows. */
   lastInsertRowid: bigint | undefined;
 
   /** @throws {RangeError} if `intMode` is `number` and an INTEGER is outside the safe range */
@@ -36,7 +36,10 @@ export class ResultSet {
   }
 }
 
-/** Builds a row in which only column names are enumerable. For duplicate names the first wins. */
+/**
+ * Builds a row whose values are accessible by position and by column name. Only the names are
+ * enumerable. If two columns have the same name, the name refers to the first one.
+ */
 function rowOf(columns: readonly string[], values: readonly ResultValue[], intMode: IntMode): Row {
   const row = Object.defineProperty({}, 'length', { value: values.length }) as Row;
   values.forEach((given, at) => {

@@ -17,7 +17,10 @@ export function toStatement(given: Given): Statement {
   return { sql, ...bind<InValue>(args, store) };
 }
 
-/** Converts a parameter. As in libSQL, numbers bind as REAL; column affinity may convert them. */
+/**
+ * Converts a parameter to a SQLite value. As in libSQL, every JavaScript number is bound as REAL.
+ * SQLite still stores a whole number as an integer if the column has INTEGER affinity.
+ */
 function store(value: InValue): StoredValue {
   if (typeof value === 'number') return value;
   if (value instanceof Date) return value.getTime();

@@ -22,7 +22,11 @@ export class LibsqlTransaction extends LibsqlQueries {
     return this.#isClosed || this.#open.hasEnded;
   }
 
-  /** @throws {LibsqlError} if the commit failed; code `UNKNOWN_OUTCOME` if it may have succeeded */
+  /**
+   * Commits the transaction.
+   *
+   * @throws {LibsqlError} on failure. With code `UNKNOWN_OUTCOME`, the commit may have succeeded.
+   */
   async commit(): Promise<void> {
     this.#check();
     this.#isClosed = true;

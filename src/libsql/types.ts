@@ -1,6 +1,6 @@
 /**
- * Types of libSQL's client interface, as in `@libsql/core/api` 0.18. They are copies, so that the
- * package is not needed; test/compat compares them with the original ones.
+ * The types of libSQL's client interface, copied from `@libsql/core/api` 0.18 to avoid depending on
+ * that package. The tests in test/compat compare them with the originals.
  */
 
 /** A value in a row. */
@@ -12,7 +12,7 @@ export type InValue = Value | boolean | Uint8Array | Date;
 /** Statement parameters: an array for `?`, or an object for named parameters. */
 export type InArgs = InValue[] | Record<string, InValue>;
 
-/** A statement, with its parameters or without any. */
+/** A statement, given as a SQL string or as an object with SQL and parameters. */
 export type InStatement = string | { sql: string; args?: InArgs | undefined };
 
 /** The transaction mode. Every mode except `read` allows writes. */

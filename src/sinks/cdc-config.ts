@@ -9,23 +9,23 @@ import type { SinkSettings } from '../command/sink-settings.ts';
  * @throws {QuorliteError} `configuration`; the message names the invalid field
  */
 export function readCdcConfig(given: string, environment: Environment): Partial<SinkSettings> {
-  if (/^https?:\/\//.test(given)) return { ...USUAL, url: given };
-  if (given === 'stdout') return { ...USUAL, url: 'stdout:' };
+  if (/^https?:\/\//.test(given)) return { ...DEFAULTS, url: given };
+  if (given === 'stdout') return { ...DEFAULTS, url: 'stdout:' };
   const fields = Fields.parse(() => readFileSync(given, 'utf8'), given, environment);
   const endpoint = fields.text('endpoint');
   const isExponential = fields.text('transmit_retry_policy', '') === 'ExponentialRetryPolicy';
-  const retryMs = fields.milliseconds('transmit_min_backoff', USUAL.retryMs);
-  const retryMaxMs = fields.milliseconds('transmit_max_backoff', USUAL.retryMaxMs);
+  const retryMs = fields.milliseconds('transmit_min_backoff', DEFAULTS.retryMs);
+  const retryMaxMs = fields.milliseconds('transmit_max_backoff', DEFAULTS.retryMaxMs);
   const tls = fields.fields('tls', {});
   const sink = {
-    ...USUAL,
+    ...DEFAULTS,
     url: endpoint === 'stdout' ? 'stdout:' : endpoint,
     service: fields.text('service_id', ''),
     rowidsOnly: fields.flag('row_ids_only'),
     match: fields.text('table_filter', ''),
-    batchSize: fields.count('max_batch_size', USUAL.batchSize) || USUAL.batchSize,
-    batchDelayMs: fields.milliseconds('max_batch_delay', USUAL.batchDelayMs),
-    timeoutMs: fields.milliseconds('transmit_timeout', USUAL.timeoutMs),
+    batchSize: fields.count('max_batch_size', DEFAULTS.batchSize) || DEFAULTS.batchSize,
+    batchDelayMs: fields.milliseconds('max_batch_delay', DEFAULTS.batchDelayMs),
+    timeoutMs: fields.milliseconds('transmit_timeout', DEFAULTS.timeoutMs),
     triesMax: fields.count('transmit_max_retries', 0),
     retryMs,
     retryMaxMs: isExponential ? retryMaxMs : retryMs,
@@ -36,14 +36,14 @@ export function readCdcConfig(given: string, environment: Environment): Partial<
     insecure: tls.flag('insecure_skip_verify'),
   };
   tls.finish();
-  // Not needed: the sink's position is replicated automatically.
+  // Ignore this rqlite setting. quorlite saves a sink's progress at its own fixed interval.
   fields.ignore('high_watermark_interval');
   fields.finish();
   return sink;
 }
 
 /** The default sink settings of rqlite. */
-const USUAL = {
+const DEFAULTS = {
   envelope: 'rqlite',
   batchSize: 10,
   batchDelayMs: 200,

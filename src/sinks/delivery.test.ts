@@ -7,7 +7,7 @@ import { splitChanges } from '../changes/records.suite.ts';
 import { DEFAULT_SINK } from '../command/sink-settings.ts';
 import { Delivery } from './delivery.ts';
 
-test('run() sends all rows of a transaction that is in several entries', async (t) => {
+test('run() sends all rows of a transaction that spans several log entries', async (t) => {
   const directory = await mkdtemp(`${tmpdir()}/quorlite-delivery-`);
   t.after(() => rm(directory, { recursive: true }));
   const end = new AbortController();

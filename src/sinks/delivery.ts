@@ -14,19 +14,22 @@ import type { Database } from '../db/database.ts';
 import { type Encoded, ENVELOPES, type EntryChanges, type Source } from './envelopes.ts';
 import { openTarget, type Place, type Target } from './target.ts';
 
-/** Timeout for one wait for new changes, and for saving the position. */
+/** Timeout for each database request that waits for new changes or saves the sink's position. */
 const WAIT_MS = 5000;
 
-/** How often the position is saved. After a crash, changes since the last save are sent again. */
+/**
+ * How often the sink's position in the change history is saved. After a crash, the changes since
+ * the last saved position are sent again.
+ */
 const SAVE_MS = 1000;
 
-/** Timeout for saving the position at shutdown. */
+/** Timeout for saving the sink's position at shutdown. */
 const LAST_SAVE_MS = 1000;
 
-/** How often the position is saved while there is nothing to send. */
+/** How often the sink's position is saved while there is nothing to send. */
 const SAVE_IDLE_MS = 60_000;
 
-/** The position from which the whole retained history is sent. */
+/** The start position that makes a sink receive all changes that are still stored. */
 const ALL = { index: 1, count: 0 } as const;
 
 /** Changes that are sent together. `encoded` is null if none matched the sink's filters. */
@@ -53,7 +56,10 @@ export interface DeliveryStatus {
   /** The number of failures since the last success. */
   readonly failures: number;
   readonly error: string;
-  /** The number of dropped batches, plus gaps where changes expired before they were sent. */
+  /**
+   * How many times changes were skipped, either because a batch failed on its last attempt or
+   * because changes were removed from the history before they were sent.
+   */
   readonly lost: number;
 }
 
@@ -109,7 +115,7 @@ export class Delivery {
         }
         if (!signal.aborted) await this.#onSent(batch);
       } catch (error) {
-        if (!signal.aborted) await this.#onUnknown(error, signal);
+        if (!signal.aborted) await this.#onDatabaseError(error, signal);
       }
     }
     await this.#save(0, LAST_SAVE_MS).catch(() => {});
@@ -121,7 +127,7 @@ export class Delivery {
     const { changes, sink, source } = this.#options;
     const transactions = new TransactionReader(this.#position, this.#wants);
     const entries: EntryChanges[] = [];
-    /** The parts read so far of an incomplete transaction. */
+    /** The parts of the current transaction, collected until its last part has been read. */
     let parts: ChangedTransaction[] = [];
     let until = Infinity;
     for (let after = this.#position.index - 1; ;) {
@@ -137,7 +143,8 @@ export class Delivery {
       after = through;
       if (until === Infinity) until = performance.now() + sink.batchDelayMs;
       const isFull = entries.length >= sink.batchSize || performance.now() >= until;
-      // The history holds only whole transactions, so the rest can be read without waiting.
+      // Never end a batch in the middle of a transaction. The history holds only complete
+      // transactions, so the rest of this one is available immediately.
       if (transactions.isInTransaction && records.length > 0) continue;
       if (entries.length > 0 && !isFull && !signal.aborted) continue;
       const encoded = entries.length === 0 ? null : ENVELOPES[sink.envelope](entries, source);
@@ -161,11 +168,11 @@ export class Delivery {
     return isLast;
   }
 
-  /** Handles a failure to read the changes. */
-  async #onUnknown(error: unknown, signal: AbortSignal): Promise<void> {
+  /** Handles a failure to read the changes or to save the sink's position. */
+  async #onDatabaseError(error: unknown, signal: AbortSignal): Promise<void> {
     const isGone = error instanceof QuorliteError && error.code === 'not-kept';
     if (isGone && this.#position.index > ALL.index) {
-      // The position has expired. Continue with the oldest retained change.
+      // The history no longer has the next changes. Continue with the oldest one that it has.
       this.#counts.lost++;
       this.#position = ALL;
     } else await this.#pause(error, signal);

@@ -43,7 +43,7 @@ const ENTRIES: readonly EntryChanges[] = [
 
 const SOURCE = { database: 'main', node: 'n1', sink: { service: '', rowidsOnly: false } };
 
-test('rqlite gets a message for each entry, without changes of the schema', () => {
+test('the rqlite format has one payload item per log entry, and omits schema changes', () => {
   const encoded = ENVELOPES.rqlite(ENTRIES, SOURCE);
   assert.deepEqual(JSON.parse(encoded?.body ?? ''), {
     node_id: 'n1',
@@ -73,7 +73,7 @@ test('rqlite gets a message for each entry, without changes of the schema', () =
   assert.equal(ENVELOPES.rqlite(ENTRIES.slice(0, 1), SOURCE), null);
 });
 
-test('Debezium gets a message for each row, with an id of its own', () => {
+test('the Debezium format has one message per row, each with a unique id', () => {
   const { messages = [] } = ENVELOPES.debezium(ENTRIES, SOURCE) ?? {};
   assert.deepEqual(
     messages.map(({ id, table }) => [id, table]),

@@ -8,7 +8,7 @@ import type { Envelope, SinkSettings } from '../command/sink-settings.ts';
 export interface EntryChanges {
   readonly index: number;
   readonly timeMs: number;
-  /** Never empty. Large transactions are split into parts. */
+  /** The entry's transactions; at least one. Large transactions are split into parts. */
   readonly transactions: readonly ChangedTransaction[];
 }
 
@@ -21,7 +21,7 @@ export interface Source {
 
 /** A message for sinks that receive individual messages instead of batches. */
 export interface Message {
-  /** Stays the same when the message is sent again. */
+  /** An id for detecting duplicates. It stays the same when the message is sent again. */
   readonly id: string;
   /** The changed table; null if the message can cover several tables. */
   readonly table: string | null;

@@ -2,11 +2,12 @@ import { type FileHandle, mkdir, open, rename } from 'node:fs/promises';
 
 import type { Place, Target } from './target.ts';
 
-/** The file is rotated at this size, and at most `FILES_MAX` files are kept. */
+/** The size at which a sink's output file is rotated. */
 const FILE_BYTES = 104_857_600;
+/** Maximum number of files kept for one sink, including the current file. */
 const FILES_MAX = 5;
 
-/** Appends a line for each message to the file `name` in the directory of the node. */
+/** Opens a target that appends one line per message to `sinks/<name>` in the data directory. */
 export async function openFile(name: string, { directory }: Place): Promise<Target> {
   const path = `${directory}/sinks/${name}`;
   await mkdir(`${directory}/sinks`, { recursive: true });
@@ -36,7 +37,7 @@ async function rotate(path: string): Promise<void> {
   }
 }
 
-/** Prints a line for each message. */
+/** Opens a target that prints one line per message to standard output. */
 export function openOutput(): Target {
   return {
     send: ({ messages }) =>

@@ -35,7 +35,7 @@ export async function openNats(given: string, { database }: Place): Promise<Targ
     };
     return {
       async send({ messages }) {
-        // Messages arrive in the order in which they are published.
+        // Publishing concurrently is safe, because one NATS connection preserves message order.
         await Promise.all(messages.map(publish));
       },
       close: () => connection.close(),

@@ -8,10 +8,10 @@ import type { RunningNode } from '../db/node.ts';
 import { Delivery, type DeliveryStatus } from './delivery.ts';
 
 /** How often to check which databases have sinks and whether this node leads them. */
-const LOOK_MS = 250;
+const CHECK_MS = 250;
 
-/** The check interval while no database has a sink. */
-const IDLE_LOOK_MS = 2000;
+/** How often to check for new sinks while no database has one. */
+const IDLE_CHECK_MS = 2000;
 
 /** Timeout for configuring a sink or waking a database. */
 const STEP_MS = 5000;
@@ -55,22 +55,26 @@ export class Sinks {
   /** Runs until `signal` is aborted and all deliveries have stopped. Never rejects. */
   async run(node: RunningNode, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      const wanted = await this.#look(node).catch((error: unknown) => {
-        this.#options.logger.debug?.('Cannot look for sinks', { reason: messageOf(error) });
+      const wanted = await this.#findWanted(node).catch((error: unknown) => {
+        this.#options.logger.debug?.('Cannot determine which sinks this node should deliver to', {
+          reason: messageOf(error),
+        });
         return null;
       });
       if (wanted !== null) this.#follow(node, wanted);
       const hasSinks =
         this.#options.own !== null ||
         node.databases.known().some(({ settings }) => Object.keys(settings.sinks).length > 0);
-      await delay(hasSinks ? LOOK_MS : IDLE_LOOK_MS, undefined, { signal }).catch(() => {});
+      await delay(hasSinks ? CHECK_MS : IDLE_CHECK_MS, undefined, { signal }).catch(() => {});
     }
     this.#follow(node, new Map());
     await Promise.all([...this.#running.values()].map(({ ended }) => ended));
   }
 
   /** Returns the sinks that this node should deliver to now, by database and sink name. */
-  async #look(node: RunningNode): Promise<ReadonlyMap<string, readonly [DatabaseInfo, string]>> {
+  async #findWanted(
+    node: RunningNode,
+  ): Promise<ReadonlyMap<string, readonly [DatabaseInfo, string]>> {
     const wanted = new Map<string, readonly [DatabaseInfo, string]>();
     for (const info of node.databases.known()) {
       const names = Object.keys(info.settings.sinks);

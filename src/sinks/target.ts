@@ -15,7 +15,10 @@ export interface Place {
   readonly directory: string;
 }
 
-/** A sink URL can use only these environment variables, so that it cannot leak any others. */
+/**
+ * Matches an environment variable in a sink URL. Only `QUORLITE_SINK_*` variables are expanded, so
+ * that a user who configures a sink cannot send the node's other variables to their own server.
+ */
 const VARIABLE = /\$(QUORLITE_SINK_\w+)/g;
 
 /** Opens the target for a sink's URL. */

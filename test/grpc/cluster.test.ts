@@ -14,7 +14,8 @@ import { type Message, ReflectionClient } from './reflection-client.ts';
 const cluster = await LibraryCluster.start(3, {
   grpc: { listen: '127.0.0.1:0' },
   electionTimeoutMs: 3000,
-  // These exceed the test's timeouts, so only a rollback can unblock the next write.
+  // Use limits longer than the tests' timeouts. A transaction that is not rolled back then blocks
+  // the next write and fails the test, instead of expiring unnoticed.
   transactionLimits: { idleMs: 50_000, totalMs: 60_000 },
 });
 const leaderAt = await cluster.leader();
@@ -54,7 +55,7 @@ async function read(query: string): Promise<unknown> {
   return (await leader.call(METHOD.command, { query }))[0]?.['queryResponse'];
 }
 
-test('acknowledge and max_lag reach the database', async ({ mock }) => {
+test('the request fields acknowledge and max_lag are passed to the database', async ({ mock }) => {
   const writes = mock.method(ReplicatedDatabase.prototype, 'execute').mock;
   const reads = mock.method(ReplicatedDatabase.prototype, 'query').mock;
   const statement = { sql: 'PRAGMA user_version = 0' };
@@ -142,7 +143,7 @@ test('Execute, Query and Changes keep the type of every value', async () => {
   changes.cancel();
 });
 
-test('Execute and Query say what is wrong with a request', async () => {
+test('Execute and Query return the right status for bad requests and SQL errors', async () => {
   for (const method of [METHOD.execute, METHOD.query]) {
     for (const request of [{}, one('-- nothing'), one('SELECT 1; SELECT 2')])
       await assert.rejects(follower.call(method, request), { code: status.INVALID_ARGUMENT });
@@ -236,7 +237,8 @@ test('Query waits for a client that does not read, and ends when it cancels', as
   const slow = await dialog(follower, METHOD.query);
   slow.end(rows(2000));
   await slow.next();
-  // This result exceeds the limit for one response. The first query must still be blocked.
+  // Read a second result, which is too large for a single response. When it is complete, the
+  // smaller first query must still be waiting for its client.
   const pieces = await follower.call<{ rows?: unknown[] }>(METHOD.query, rows(7000));
   assert.equal(pieces.flatMap((piece) => piece.rows ?? []).length, 7000);
   assert.equal(await inFlight(), 1);

@@ -91,7 +91,7 @@ test('every method checks users, permissions and rights on tables', async () => 
   await assert.rejects(client.call(METHOD.changes, {}, as('reader')), /read the whole database/);
 });
 
-test('the port has the TLS settings, size limit and origin check of HTTP', async () => {
+test('gRPC uses the same TLS settings, size limit and origin check as HTTP', async () => {
   for (const security of [credentials.createInsecure(), credentials.createSsl(ca)]) {
     using stranger = new ReflectionClient(`localhost:${port}`, security);
     await assert.rejects(stranger.list(), { code: status.UNAVAILABLE });

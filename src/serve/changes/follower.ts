@@ -21,7 +21,7 @@ export interface Followed {
   readonly since: string;
   /** The tables to report changes for. Empty means all tables. */
   readonly tables: readonly string[];
-  /** All integers are bigints, so that a number is always a REAL. */
+  /** If true, INTEGER values are read as bigints, which distinguishes them from REAL values. */
   readonly bigints?: boolean;
   /** Returns the client's current permissions. @throws {QuorliteError} `unauthorized` */
   readonly access: () => Access | Promise<Access>;
@@ -30,7 +30,10 @@ export interface Followed {
 /** One batch of changes for a subscriber. */
 export interface ChangeBatch {
   readonly transactions: readonly ChangedTransaction[];
-  /** The resume position to send if there are no transactions. Null keeps the previous one. */
+  /**
+   * The resume position to send to the client if the batch has no transactions. Null if the client
+   * must keep its previous position.
+   */
   readonly id: string | null;
   readonly index: number;
 }
@@ -84,8 +87,9 @@ export class Follower {
 }
 
 /**
- * Requires read access to the whole database. Per-table rights are not enough: the history uses
- * past table names, which may now belong to a different table or view.
+ * Checks that the client may read the whole database. Per-table rights are not enough to read
+ * changes. A change has the name that its table had at the time, and that name may now belong to a
+ * different table or view.
  *
  * @throws {QuorliteError} `unauthorized`
  */

@@ -17,8 +17,9 @@ const FORMAT = formatToNumber({ ...PLAIN_FORMAT, protocol: 'typed' });
 /** Time limit for one run of a live query. */
 const READ_MS = 10_000;
 
-/** Limits on queued updates per client. A client that exceeds them must subscribe again. */
+/** Maximum number of updates queued for one client. Beyond this, its subscription fails. */
 const WAITING_MAX = 1000;
+/** Maximum total size of the updates queued for one client. */
 const WAITING_BYTES_MAX = 33_554_432;
 
 /** Live queries from HTTP clients, which cannot bind SQL parameters. */
@@ -41,7 +42,7 @@ function queriesOf(database: Database): Queries {
       const { body } = await database.query({ ...request, forward: true });
       const [result] = readTyped(body, true);
       if (result?.kind === 'done') return result;
-      throw new QuorliteError('invalid-request', result?.message ?? 'no result');
+      throw new QuorliteError('invalid-request', result?.message ?? 'the query returned no result');
     };
     queries = new LiveQueries({ changes: (request) => database.changes(request), read });
     followed.set(database, queries);
@@ -67,7 +68,9 @@ export class LiveResult {
         this.#waiting.push({ change, bytes: bytesOf(rows.flatMap((row) => Object.values(row))) });
         const total = this.#waiting.reduce((sum, { bytes }) => sum + bytes, 0);
         if (this.#waiting.length > WAITING_MAX || total > WAITING_BYTES_MAX)
-          this.#fail(new QuorliteError('overloaded', 'the client is too slow: subscribe again'));
+          this.#fail(
+            new QuorliteError('overloaded', 'the client reads updates too slowly: subscribe again'),
+          );
         this.#wake();
       },
       onError: (error) => {

@@ -22,7 +22,7 @@ test('a client that resets the connection of a live query does not stop the serv
   await setup.arrived();
 });
 
-test('live queries and requests for records end when the right to read is revoked', async (t) => {
+test('live queries and long polls for changes fail when read permission is revoked', async (t) => {
   const users = new Users([]);
   const allow = (permission: string): void => {
     users.follow([parseUser({ username: '*', perms: [permission] })]);
@@ -45,7 +45,7 @@ test('live queries and requests for records end when the right to read is revoke
   assert.match(text, /^data: .*\n\nevent: error\ndata: \{"code":"unauthorized"/);
 });
 
-test('stop() does not wait for the connection of an event stream', async (t) => {
+test('stop() closes an event stream instead of waiting for the client to disconnect', async (t) => {
   await using setup = await setUp();
   setup.database.changes = () => new Promise(() => {});
   t.mock.method(LiveResult.prototype, 'next', () => Promise.resolve(CHANGE), { times: 1 });

@@ -38,7 +38,10 @@ export function changeRoutes(options: ChangeRoutesOptions): Readonly<Record<stri
   return { '/db/changes*': { permissions: ['query'], methods: { GET: handler } } };
 }
 
-/** Server-sent events: https://html.spec.whatwg.org/multipage/server-sent-events.html. */
+/**
+ * Streams row changes as server-sent events. See
+ * https://html.spec.whatwg.org/multipage/server-sent-events.html.
+ */
 function eventsHandler({ answers, gate, followers }: ChangeRoutesOptions): Handler {
   return async (exchange) => {
     const { database, name, parameters, response, sender, lastEventId } = exchange;

@@ -15,7 +15,7 @@ import { parseParameters } from '../http/parameters.ts';
 import { namespaceOf } from '../http/router.ts';
 import { checkReadsAll, Follower, type ChangeBatch } from './follower.ts';
 
-/** Messages from clients are ignored, so the limit is small. */
+/** Maximum size of a client's message. It is small because the server ignores these messages. */
 const MESSAGE_BYTES_MAX = 1024;
 
 /** WebSocket close codes: RFC 6455, section 7.4.1. */
@@ -30,7 +30,7 @@ export interface ChangeSocketsOptions {
   readonly followers: Set<{ leave(): void }>;
 }
 
-/** `GET /db/changes` over WebSocket: a message for each transaction. */
+/** Serves `GET /db/changes` over WebSocket, and sends one message for each transaction. */
 export class ChangeSockets {
   readonly #options: ChangeSocketsOptions;
   readonly #server = new WebSocketServer({
@@ -43,7 +43,7 @@ export class ChangeSockets {
     this.#options = options;
   }
 
-  /** Returns whether an upgrade request is for the change stream rather than for Hrana. */
+  /** Returns whether a WebSocket upgrade request is for `/db/changes`. */
   static takes({ url = '' }: IncomingMessage): boolean {
     return /^(?:\/dev\/[^/]*)?\/db\/changes$/.test(parseTarget(url).path);
   }
@@ -70,7 +70,7 @@ export class ChangeSockets {
     if (parameters.query !== null)
       throw new QuorliteError(
         'invalid-request',
-        'live queries need server-sent events, not a WebSocket',
+        'live queries are not available over WebSocket: use server-sent events',
       );
     const { since, tables, database: named } = parameters;
     const name = named ?? (namespace || MAIN);
@@ -89,7 +89,7 @@ export class ChangeSockets {
     client.on('close', () => {
       follower.leave();
     });
-    // The WebSocket closes itself after an error.
+    // An error needs no handling, because the WebSocket then closes itself.
     client.on('error', () => {});
     try {
       for (let batch = first; batch !== null; batch = await follower.next()) {

@@ -34,8 +34,8 @@ export type Call = EventEmitter &
 const FORMAT = formatToNumber({ ...PLAIN_FORMAT, protocol: 'typed' });
 
 /**
- * Finds the database of a gRPC call. `named` is the database name in the request; if it is empty,
- * the name comes from the call's metadata.
+ * Checks the client's permissions and finds the database for a gRPC call. `named` is the database
+ * name in the request. If it is empty, the name comes from the call's metadata.
  *
  * @throws {QuorliteError} `unauthorized`, `unknown-database`
  */
@@ -72,7 +72,11 @@ export async function runOn(
   return readTyped(body, true);
 }
 
-/** The request for a statement that must only read. @throws {QuorliteError} `unauthorized` */
+/**
+ * Builds a read-only database request for `statement`.
+ *
+ * @throws {QuorliteError} `unauthorized` if the client may not read the database
+ */
 export async function readOf(opened: StreamOptions, statement: Statement): Promise<ReadRequest> {
   const access = await opened.access();
   checkPermissions(access, ['query'], opened.name);
@@ -81,7 +85,7 @@ export async function readOf(opened: StreamOptions, statement: Statement): Promi
   return { ...opened.read, work: rights === undefined ? work : { ...work, rights } };
 }
 
-/** Calls `ended` when `call` is over for any reason, at once if it already is. */
+/** Calls `ended` when the gRPC call ends for any reason, or immediately if it has ended. */
 export function whenEnded(call: Call, ended: () => void): void {
   if (call.cancelled) ended();
   else call.once('cancelled', ended);

@@ -17,7 +17,8 @@ const listener = await listenGrpc('127.0.0.1:0', {
   services: resqliteServices(() => Promise.resolve([]), silentLogger),
   interceptors: [limitCalls(limits)],
 });
-// Opened by the first test: the server closes a connection that is idle while other files run.
+// Connect on first use. Other test files may run between loading this file and running its tests,
+// and the server would close a connection that is idle for that long.
 let session: ReturnType<typeof connect> | undefined;
 after(async () => {
   session?.destroy();
@@ -54,7 +55,7 @@ test('a message with too many fields is refused', async () => {
   assert.match(await statusOf(path, repeated(1_100_000)), /too many fields/);
 });
 
-test('statementOf() does not split all of a long script', () => {
+test('statementOf() rejects a long script without counting all its statements', () => {
   const message = { sql: 'a;'.repeat(100_000), positional: [], named: [] };
   assert.throws(() => statementOf(message), /exactly one statement, not more/);
   assert.ok(statementOf({ ...message, sql: `SELECT '${message.sql}'` }));

@@ -1,7 +1,8 @@
 /**
- * A decoded message stays in memory until its call ends, and can be a hundred times larger than its
- * bytes. grpc-js decodes before an interceptor sees a message, so this replaces a private field of
- * the call. `decoding.test.ts` fails when the fields change.
+ * Limits the memory used by decoded gRPC requests. A decoded message can be a hundred times larger
+ * than its encoding, and stays in memory until its call ends. grpc-js decodes a message before any
+ * interceptor sees it, so this module replaces the decoder in a private field of the call.
+ * `decoding.test.ts` fails if a new version of grpc-js changes the private fields.
  */
 
 import { createRequire } from 'node:module';
@@ -12,12 +13,18 @@ import { QuorliteError } from '../../base/errors.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { statusOf } from './status.ts';
 
-/** Methods limited to small requests, because they need no permission or never end. */
+/**
+ * The methods that accept only small requests. Health checks and reflection are open to anyone. A
+ * `Changes` call runs indefinitely, and keeps its request in memory all that time.
+ */
 const SMALL_METHODS = /^\/grpc\.|\/Changes$/;
 const SMALL_BYTES_MAX = 32_768;
 const SMALL_WAITING_MAX = 100;
 
-/** Maximum number of tags and lengths in one message. A field has at most two. */
+/**
+ * Limits the fields in a protobuf message, by limiting how many 32-bit numbers the decoder may
+ * read. It reads at most two for each field: the tag, and a length or value.
+ */
 const NUMBERS_MAX = 1_000_000;
 
 interface FieldReader {
@@ -29,7 +36,8 @@ interface BaseCall {
   readonly readQueue: unknown[];
 }
 
-// The decoders accept only a reader from their own copy of the package.
+// Load the same copy of protobufjs that proto-loader uses. Its decoders reject a `Reader` from any
+// other copy.
 const { Reader } = createRequire(import.meta.resolve('@grpc/proto-loader'))('protobufjs') as {
   readonly Reader: { readonly create: (bytes: Buffer) => FieldReader };
 };

@@ -9,7 +9,7 @@ import { encodeResults } from './encode.ts';
 import { valueMessage } from './messages.ts';
 import { SQL_SERVICE } from './sql.ts';
 
-test('encodeResults() writes the same bytes as the generic encoder', () => {
+test('encodeResults() writes the same bytes as the protobuf library', () => {
   const batch = loadService(SQL_SERVICE)['Batch'];
   const integer = fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n);
   const text = fc.string({ unit: 'binary', size: 'medium' });

@@ -1,7 +1,8 @@
 /**
- * Encodes the responses that have rows (https://protobuf.dev/programming-guides/encoding/). This
- * runs on the main thread, where the generic encoder took 3 microseconds for a row of two values.
- * Integers in results must have been read as bigints.
+ * A hand-written protobuf encoder for responses that contain rows
+ * (https://protobuf.dev/programming-guides/encoding/). Encoding blocks the main thread, and the
+ * library's encoder is slow: it took 3 microseconds for a row of two values. Callers must pass
+ * INTEGER values as bigints, because every number is encoded as a REAL.
  */
 
 import { ByteWriter, SMALL_END } from '../../base/bytes.ts';
@@ -9,13 +10,13 @@ import type { Value } from '../../command/command.ts';
 import type { TypedResult } from '../../result/typed-reader.ts';
 import type { Done } from './messages.ts';
 
-/** Field number times 8, plus the wire type; see `proto/quorlite/v1/sql.proto`. */
+/** Protobuf tags (field number * 8 + wire type) for the fields in `proto/quorlite/v1/sql.proto`. */
 const RESPONSE = { result: 0x0a, index: 0x10 };
 const RESULT = { column: 0x0a, row: 0x12, rowsAffected: 0x18, lastInsertRowid: 0x20, error: 0x2a };
 const ROW = { value: 0x0a };
 const VALUE = { integer: 0x08, real: 0x11, text: 0x1a, blob: 0x22 };
 
-/** Encodes a `BatchResponse`. With one result, the bytes are also an `ExecuteResponse`. */
+/** Encodes a `BatchResponse`. With exactly one result, it is also a valid `ExecuteResponse`. */
 export function encodeResults(results: readonly TypedResult[], index: number): Uint8Array {
   const response = new ByteWriter();
   const part = new ByteWriter();
@@ -33,7 +34,10 @@ export function encodeResults(results: readonly TypedResult[], index: number): U
   return response.u8(RESPONSE.index).varint(index).view();
 }
 
-/** Encodes a `QueryResponse`, whose fields are also the first two of `Result`. */
+/**
+ * Encodes columns and rows as a `QueryResponse`. The bytes can also start a `Result` message, which
+ * uses the same field numbers for its columns and rows.
+ */
 export function encodeRows({ columns, types, values }: Done, withColumns: boolean): Uint8Array {
   const [response, row, value] = [new ByteWriter(), new ByteWriter(), new ByteWriter()];
   if (withColumns) {

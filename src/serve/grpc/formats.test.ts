@@ -43,7 +43,7 @@ const GOLDEN: readonly (readonly [type: string, message: object, hex: string])[]
   ],
 ];
 
-test('messages have their golden bytes', () => {
+test('gRPC messages encode to the expected bytes', () => {
   const types = loadProtos(FILES);
   for (const [name, message, hex] of GOLDEN) {
     const type = types[name] as { serialize(message: object): Buffer };

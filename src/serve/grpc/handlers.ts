@@ -29,7 +29,7 @@ export function streaming<Streamed extends Call & Writable>(
 ): (call: Streamed) => void {
   return (call) => {
     send(call, run(parts, call)).catch((error: unknown) => {
-      // Ignore the read error of a cancelled call: the client no longer waits for a response.
+      // Reading from a cancelled call throws. Ignore the error, because the client is gone.
       if (call.cancelled && !(error instanceof AssertionError)) return;
       call.emit('error', statusOf(error, parts.logger));
     });

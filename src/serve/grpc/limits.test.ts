@@ -19,7 +19,8 @@ const listener = await listenGrpc('127.0.0.1:0', {
   services: resqliteServices(() => Promise.resolve([['x'.repeat(1_000_000)]]), silentLogger),
   interceptors: [limitCalls(limits)],
 });
-// Opened by the first test: the server closes a connection that is idle while other files run.
+// Connect on first use. Other test files may run between loading this file and running its tests,
+// and the server would close a connection that is idle for that long.
 let session: ReturnType<typeof connect> | undefined;
 after(async () => {
   session?.destroy();
@@ -45,7 +46,7 @@ async function refusalOf(stream: ClientHttp2Stream): Promise<string> {
   return decodeURI(String(fields['grpc-message']));
 }
 
-test('limitCalls() refuses an incomplete message for which there is no room', async () => {
+test('limitCalls() refuses an incomplete message that exceeds the memory budget', async () => {
   const stream = begin();
   stream.write(Buffer.concat([Buffer.from('0000200000', 'hex'), Buffer.alloc(1_000_000)]));
   assert.match(await refusalOf(stream), /too many large messages/);
@@ -57,7 +58,7 @@ test('limitCalls() refuses compressed messages', async () => {
   assert.match(await refusalOf(begin({ 'grpc-encoding': 'gzip' }).end()), /turn compression off/);
 });
 
-test('limitCalls() drops a response when others that were not taken fill the room', async () => {
+test('limitCalls() drops a response when unread responses fill the memory budget', async () => {
   const slow = begin().end(REQUEST);
   await once(slow, 'response');
   assert.ok(limits.untaken.bytes > 0);
@@ -67,18 +68,19 @@ test('limitCalls() drops a response when others that were not taken fill the roo
   while (limits.untaken.bytes > 0) await turn();
 });
 
-test('limitCalls() stops reading a stream whose client takes no responses', async () => {
+test('limitCalls() stops reading a stream whose client does not read the responses', async () => {
   const stream = begin({ ':path': '/grpc.reflection.v1.ServerReflection/ServerReflectionInfo' });
   // A `list_services` reflection request with 16 KiB of text, which the response echoes.
   const request = Buffer.concat([Buffer.from('00000040043a808001', 'hex'), Buffer.alloc(16_384)]);
   stream.end(Buffer.concat(Array.from({ length: 60 }, () => request)));
-  // Give the server time to read: transfer several times that much data on the same connection.
+  // Transfer 5 MB in other calls on the same connection. A server that kept reading `stream` would
+  // have read all of its requests by then.
   for (let count = 0; count < 5; count++) await begin().end(REQUEST).toArray();
   assert.ok(stream.writableLength > 0);
   assert.ok(Buffer.concat(await stream.toArray()).length > 60 * 16_384);
 });
 
-test('limitCalls() refuses a call when too many of its service are open', async () => {
+test('limitCalls() refuses a call when its service has too many open calls', async () => {
   begin();
   begin();
   assert.match(await refusalOf(begin()), /too many calls are open \(limit 2\)/);

@@ -1,7 +1,8 @@
 /**
- * grpc-js limits the size of one message, but not the total number of calls or their total memory.
- * Interceptors see only complete messages, so this one reads private fields of the call. The
- * version of grpc-js is pinned, and `limits.test.ts` fails when those fields change.
+ * Limits the number of gRPC calls and their total memory. grpc-js itself limits only the size of
+ * each message. Its interceptors see only complete messages, so this module reads private fields of
+ * the call to count incomplete ones. The version of grpc-js is pinned, and `limits.test.ts` fails
+ * if those fields change.
  */
 
 import type { ServerHttp2Stream } from 'node:http2';
@@ -14,9 +15,12 @@ import { ArrivingBody, type BodyBudget } from '../http/body-budget.ts';
 import { limitDecoding } from './decoding.ts';
 import { statusOf } from './status.ts';
 
-/** Limits of all calls together. */
+/** The limits that all calls to one gRPC server share. */
 export interface CallLimits {
-  /** Maximum concurrent calls per service, so that unauthenticated calls cannot block others. */
+  /**
+   * Maximum number of concurrent calls to each service. Services are counted separately, so that
+   * anonymous health checks and reflection calls cannot use up the limit for SQL calls.
+   */
   readonly callsMax: number;
   /** The memory budget for partially received messages. */
   readonly arriving: BodyBudget;
@@ -29,13 +33,19 @@ interface BaseCall {
   readonly incomingEncoding: string;
 }
 
-/** Many small compressed messages could expand to more than any limit. */
+/**
+ * The status that rejects a compressed request. Compression is not allowed because small messages
+ * could expand far beyond the memory budget.
+ */
 const COMPRESSED = {
   code: status.UNIMPLEMENTED,
   details: 'compressed messages are not supported: turn compression off',
 };
 
-/** Ends calls that exceed `limits`. It must be the first interceptor of its server. */
+/**
+ * Creates an interceptor that ends calls that exceed the limits. It must be the server's first
+ * interceptor, because it needs the original grpc-js call object.
+ */
 export function limitCalls({ callsMax, arriving, untaken }: CallLimits): ServerInterceptor {
   const counts = new Map<string, { calls: number }>();
   return (method, call) => {
@@ -88,7 +98,8 @@ export function limitCalls({ callsMax, arriving, untaken }: CallLimits): ServerI
             if (method.requestStream) begin();
             if (!stream.closed) next(message);
           },
-          // A unary request stays in memory until the client half-closes the stream.
+          // A unary call starts only when the client half-closes the stream. Until then, its
+          // request counts against the memory budget.
           onReceiveHalfClose: (next) => {
             begin();
             if (!stream.closed) next();

@@ -52,7 +52,7 @@ function countStatements(sql: string): number | 'more' {
   return count + Number(splitter.finish() !== null);
 }
 
-/** The last of `results`. @throws {SqlError} when one of them is an error */
+/** Returns the last result. @throws {SqlError} if any of the results is an error */
 export function succeeded(results: readonly TypedResult[]): Done {
   const result = results.find(({ kind }) => kind === 'error') ?? results.at(-1);
   if (result === undefined)
@@ -69,7 +69,7 @@ export function rowsOf({ columns, values }: Done): Value[][] {
   return rows;
 }
 
-/** Builds a `Change` message. Integers must have been read as bigints. */
+/** Builds a protobuf `Change` message. INTEGER values in `change` must be bigints. */
 export function changeMessage(change: Change): object {
   if (change.kind === 'schema') return { operation: change.kind, sql: change.sql };
   const { kind: operation, table, before, after } = change;
@@ -88,7 +88,7 @@ function valueOf(message: ValueMessage | null): Value {
   return message?.real ?? message?.text ?? message?.blob ?? null;
 }
 
-/** Builds a `Value` message for the generic encoder. */
+/** Converts a SQLite value to a protobuf `Value` message. */
 export function valueMessage(value: Value): ValueMessage {
   if (typeof value === 'bigint') return { integer: String(value) };
   if (typeof value === 'number') return { real: value };

@@ -8,7 +8,7 @@ import { rowsOf, succeeded } from './messages.ts';
 import type { ResqlitePort, ResqliteRequest } from './resqlite.ts';
 import { NotLeaderError } from './status.ts';
 
-/** How long a request waits for an election. */
+/** How long a request waits for a leader to be elected. */
 const LEADER_MS = 3000;
 
 /** Runs ReSqlite client requests on this node's databases. Only the leader answers them. */

@@ -1,4 +1,7 @@
-/** The two client services of ReSqlite (github.com/jervisfm/resqlite), over any database. */
+/**
+ * Implements the two gRPC services that clients of ReSqlite (github.com/jervisfm/resqlite) use. The
+ * caller supplies the function that runs the SQL.
+ */
 
 import { type handleUnaryCall, type ServerUnaryCall, status } from '@grpc/grpc-js';
 
@@ -17,7 +20,7 @@ const SQL_SERVICE = { file: 'resqlite/resqlite.proto', name: 'proto_resqlite.ReS
 
 /** A client request to either ReSqlite service. */
 export interface ResqliteRequest {
-  /** `query` must not write. `any` is for `SendSqlCommand`, which may read or write. */
+  /** What the SQL may do. A `command` writes, a `query` only reads, and `any` may do either. */
   readonly kind: 'command' | 'query' | 'any';
   /** One or more statements; never blank. */
   readonly sql: string;
@@ -29,7 +32,7 @@ export interface ResqliteRequest {
 
 /**
  * Runs a request and resolves with its rows. It rejects with `NotLeaderError` on a follower, and
- * with a `QuorliteError` of the code `sql` when a statement fails.
+ * with a `QuorliteError` with the code `sql` when a statement fails.
  */
 export type ResqlitePort = (request: ResqliteRequest) => Promise<readonly (readonly Value[])[]>;
 
@@ -53,7 +56,8 @@ export function resqliteServices(port: ResqlitePort, logger: Logger): GrpcServic
       throw new QuorliteError('invalid-request', 'the request has neither a command nor a query');
     return (await port(request)).map((row) => `${row.map(textOf).join(' | ')}\n`).join('');
   };
-  // ReSqlite's client reads the status from the response, and gives up when the call itself fails.
+  // Report errors in the response message, not in the gRPC status. ReSqlite's client looks for them
+  // there, and gives up if the gRPC call itself fails.
   const ClientCommand: handleUnaryCall<
     { command: string; query: string },
     ClientCommandResponse

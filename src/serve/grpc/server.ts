@@ -23,7 +23,7 @@ import { resqliteServices } from './resqlite.ts';
 import { SQL_SERVICE, sqlService } from './sql.ts';
 import { statusOf } from './status.ts';
 
-/** Maximum number of open calls over all connections; equal to the HTTP connection limit. */
+/** Maximum number of open calls to each service, over all connections. */
 const CALLS_MAX = 10_000;
 
 /** The settings and dependencies of the gRPC server. */
@@ -42,7 +42,7 @@ export interface GrpcServerOptions extends Omit<GateOptions, 'allowOrigin'> {
 /**
  * Serves the databases of a node on `host:port`.
  *
- * @throws {QuorliteError} `address` when it cannot listen there
+ * @throws {QuorliteError} `address` if the server cannot listen on the address
  */
 export async function startGrpcServer(
   address: Address,

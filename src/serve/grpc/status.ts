@@ -5,7 +5,10 @@ import type { Address } from '../../base/ids.ts';
 import type { Logger } from '../../base/logger.ts';
 import { reportInternal } from '../internal-error.ts';
 
-/** Clients retry UNAVAILABLE, so it is used only if the request had no effect. */
+/**
+ * The gRPC status for each error code. Clients retry after UNAVAILABLE, so that status is used only
+ * for errors where the request had no effect.
+ */
 const STATUS: Readonly<Record<ErrorCode, status>> = {
   'invalid-request': status.INVALID_ARGUMENT,
   forbidden: status.PERMISSION_DENIED,
@@ -45,7 +48,10 @@ const STATUS: Readonly<Record<ErrorCode, status>> = {
   configuration: status.INTERNAL,
 };
 
-/** Error messages are sent percent-encoded in trailers, which many clients limit to 8 KiB. */
+/**
+ * Error messages are truncated to this length. They are sent percent-encoded in HTTP/2 trailers,
+ * which many clients limit to 8 KiB.
+ */
 const DETAILS_LENGTH_MAX = 800;
 
 /** The request was not executed because this node is not the leader. */

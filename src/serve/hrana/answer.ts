@@ -15,7 +15,7 @@ export type Json = readonly (string | Uint8Array)[];
 /** Response parts larger than this stay separate chunks, to avoid copying them. */
 const COPIED_BYTES_MAX = 16_384;
 
-/** The state that a request runs in. */
+/** The stream and the stored SQL that a Hrana request uses. */
 export interface Context {
   readonly stream: Stream;
   /** The stored SQL texts that the request can refer to by id. */
@@ -35,7 +35,7 @@ export async function answer(
   mayStayOpen: boolean,
 ): Promise<Answer> {
   try {
-    return await carryOut(context, request, mayStayOpen);
+    return await dispatch(context, request, mayStayOpen);
   } catch (cause) {
     if (!(cause instanceof HranaError)) throw cause;
     return failed(cause.code, cause);
@@ -52,7 +52,7 @@ export function errorJson(code: string, message: string): string {
   return escapedJson({ message, code });
 }
 
-async function carryOut(
+async function dispatch(
   { stream, texts }: Context,
   request: JsonObject,
   mayStayOpen: boolean,
@@ -91,7 +91,7 @@ async function carryOut(
       stream.close();
       return done(type);
     default:
-      throw malformed('unknown type of request');
+      throw malformed('unknown request type');
   }
 }
 
@@ -139,7 +139,10 @@ export function entriesOf(results: readonly HranaResult[]): Json {
   });
 }
 
-/** Merges small parts. With one chunk per part, a large batch would block the event loop. */
+/**
+ * Merges the small parts of a JSON response into larger chunks. A large batch has so many parts
+ * that writing them one by one would block the event loop.
+ */
 function joined(parts: () => Iterable<Json[number]>): Json {
   const pieces: Uint8Array[] = [];
   let json = new JsonBytes();

@@ -10,11 +10,17 @@ import type { StoredTexts } from './stored-texts.ts';
 const INT64_MIN = -(2n ** 63n);
 const INT64_MAX = 2n ** 63n - 1n;
 
-/** The last SQL text up to this length is cached: clients repeat it, and splitting takes time. */
+/**
+ * `oneStatement` caches its last result if the SQL is at most this long. Clients often repeat the
+ * same SQL, and the cache avoids parsing it again.
+ */
 const REMEMBERED_LENGTH_MAX = 1_000;
 let last = { sql: 'SELECT 1', statement: 'SELECT 1' };
 
-/** Sharing one empty array halves the time to send a large batch to a worker thread. */
+/**
+ * The empty parameter list that all statements without parameters share. Sharing it halves the time
+ * needed to copy a large batch to a worker thread.
+ */
 const NO_VALUES: readonly never[] = [];
 
 /** The statements of one Hrana request. */
@@ -43,8 +49,8 @@ export function readBatch(given: unknown, texts: StoredTexts): Batch {
 }
 
 /**
- * Parses a Hrana `Stmt` into a batch of one. With quorlite's `script` extension, the SQL text may
- * contain several statements.
+ * Parses a Hrana `Stmt` into a batch with one element. If it sets `script`, which is a quorlite
+ * extension, its SQL text may contain several statements.
  *
  * @throws {HranaError}
  */
@@ -86,27 +92,28 @@ function readValue(given: unknown): Value {
     case 'null':
       return null;
     case 'integer':
-      return readInteger(textOf(value, 'an integer'));
+      return readInteger(textOf(value, 'the "value" of an integer'));
     case 'float':
       if (typeof value === 'number') return value;
-      throw malformed('a float must be a number');
+      throw malformed('the "value" of a float must be a JSON number');
     case 'text':
-      return textOf(value, 'a text');
+      return textOf(value, 'the "value" of a text argument');
     case 'blob':
-      return new Uint8Array(Buffer.from(textOf(base64, 'base64'), 'base64'));
+      return new Uint8Array(Buffer.from(textOf(base64, 'the "base64" of a blob'), 'base64'));
     default:
-      throw malformed('unknown type of value');
+      throw malformed('the "type" of a value must be null, integer, float, text or blob');
   }
 }
 
 function readInteger(digits: string): bigint {
   const value = /^-?\d{1,19}$/.test(digits) ? BigInt(digits) : null;
   if (value !== null && value >= INT64_MIN && value <= INT64_MAX) return value;
-  throw new HranaError('ARGS_INVALID', 'An integer must be a decimal string within 64 bits');
+  throw new HranaError('ARGS_INVALID', 'An integer must be a decimal string that fits in 64 bits');
 }
 
 function readCondition(given: unknown, depth: number): Condition {
-  // Stop recursing. `checkWork` later rejects the request for exceeding the depth limit.
+  // The condition is nested too deeply. Return a placeholder, which is never evaluated because
+  // `checkWork` later rejects the request for its depth.
   if (depth > CONDITION_DEPTH_MAX) return { kind: 'autocommit' };
   const condition = objectOf(given, 'a condition');
   const { type } = condition;
@@ -124,6 +131,6 @@ function readCondition(given: unknown, depth: number): Condition {
     case 'is_autocommit':
       return { kind: 'autocommit' };
     default:
-      throw malformed('unknown type of condition');
+      throw malformed('unknown condition type');
   }
 }

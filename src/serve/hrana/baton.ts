@@ -1,7 +1,7 @@
 /**
  * A baton is the token that a Hrana client sends back to continue a stream. It holds the stream's
- * entire state, so any node can continue the stream. The transaction name in it is random, so other
- * clients cannot guess it.
+ * entire state, so any node can continue the stream. It identifies an open transaction by a random
+ * name, so other clients cannot forge a baton for that transaction.
  */
 
 import type { Context } from './answer.ts';

@@ -44,5 +44,5 @@ export function textOf(value: unknown, what: string): string {
 /** Returns `value` if it is a non-negative integer. */
 export function numberOf(value: unknown, what: string): number {
   if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
-  throw malformed(`${what} must be an integer`);
+  throw malformed(`${what} must be a non-negative integer`);
 }

@@ -24,7 +24,7 @@ export interface HranaRoutesOptions {
   readonly version: string;
 }
 
-/** No charset parameter: clients compare the header value exactly. */
+/** The content type has no charset parameter, because libSQL clients require this exact value. */
 const contentType = 'application/json';
 
 /** Handles one HTTP request on a stream and returns the response body. */
@@ -39,7 +39,7 @@ export function hranaRoutes(options: HranaRoutesOptions): Readonly<Record<string
       answers.text(response, 200, said);
     };
   const ofStream = (respond: Respond): Route => ({
-    // Writes also need `execute`, which the stream checks.
+    // Writes also need the `execute` permission. `Stream` checks that for each batch.
     permissions: ['query'],
     methods: { POST: streamHandler(options, respond) },
     isFrequent: true,
@@ -55,7 +55,10 @@ export function hranaRoutes(options: HranaRoutesOptions): Readonly<Record<string
   };
 }
 
-/** Creates a handler for stream requests. An HTTP error status ends the stream for the client. */
+/**
+ * Creates the HTTP handler for requests on a Hrana stream. If it responds with an HTTP error
+ * status, the client considers the stream closed.
+ */
 function streamHandler({ answers, inFlight }: HranaRoutesOptions, run: Respond): Handler {
   return async (exchange) => {
     const { parameters, response, database } = exchange;
@@ -79,7 +82,7 @@ function streamHandler({ answers, inFlight }: HranaRoutesOptions, run: Respond):
         key,
       });
       const json = await run({ stream, texts }, body);
-      // The client disconnected and will never get the baton, so roll back its transaction.
+      // A client that has disconnected cannot continue its transaction, so roll it back.
       if (reader.isGone) stream.close();
       answers.pieces(response, 200, { contentType, ...stream.seen }, json);
     } catch (cause) {
@@ -101,7 +104,9 @@ function refusalOf(cause: unknown): {
   return { status: refuse(cause).status, code: libsqlCodeOf(cause), error: cause.code };
 }
 
-/** `POST /v2/pipeline`: several requests, and a result for each. */
+/**
+ * Handles `POST /v2/pipeline` and `/v3/pipeline`: runs requests in order, with a result for each.
+ */
 async function runPipeline(context: Context, body: JsonObject): Promise<Json> {
   const requests = arrayOf(body['requests'], 'requests').map((each) => objectOf(each, 'a request'));
   const results: Json[] = [];
@@ -121,7 +126,10 @@ async function runCursor(context: Context, body: JsonObject): Promise<Json> {
   return [`{${headOf(context)}}\n`, ...entriesOf(results)];
 }
 
-/** Encodes the baton. `base_url` is null because any node can continue a stream. */
+/**
+ * Encodes the JSON fields that a client needs to continue its stream. `base_url` could direct the
+ * client to a specific node. It is null because any node can continue a stream.
+ */
 function headOf(context: Context): string {
   return `"baton":${JSON.stringify(batonOf(context))},"base_url":null`;
 }

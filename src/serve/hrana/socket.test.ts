@@ -326,7 +326,7 @@ test('unread cursors count against the memory limit for responses', async () => 
   await once(client.socket, 'close');
 });
 
-test('only a statement that may commit has an unknown outcome in a transaction', async () => {
+test('in a transaction, UNKNOWN_OUTCOME is reported only if the statement may commit', async () => {
   await using setup = await setUp();
   const { database } = setup;
   const codes: unknown[] = [];

@@ -22,7 +22,7 @@ export interface HranaSocketOptions {
   readonly waitingMax: number;
   /** Reserves memory for a request and returns a function that releases it. */
   readonly hold: (bytes: number) => () => void;
-  /** Accounts for buffered response bytes and returns a function that releases them. */
+  /** Counts a buffered response against the memory limit, until the returned function is called. */
   readonly count: (bytes: number) => () => void;
   /** Called when the connection changes between idle and having pending requests. */
   readonly onBusy: (isBusy: boolean) => void;
@@ -49,7 +49,7 @@ interface Cursor {
   readonly of: OpenStream;
   /** The entries not yet fetched, as one JSON line each. */
   lines: readonly string[];
-  /** Releases the memory accounted for `lines`. */
+  /** Stops counting `lines` against the memory limit for responses. */
   forget: () => void;
 }
 
@@ -93,7 +93,7 @@ export class HranaSocket {
       await this.#turn;
       if (isBinary) throw malformed('messages must be text frames');
       const message = parseObject(bytes, 'a message');
-      if (message['type'] === 'hello') await this.#greet(message['jwt']);
+      if (message['type'] === 'hello') await this.#onHello(message['jwt']);
       else await this.#onRequest(message);
     } catch (cause) {
       this.#end(cause);
@@ -105,7 +105,7 @@ export class HranaSocket {
   }
 
   /** Handles `hello`. Requests sent directly after it are already checked against the new token. */
-  async #greet(token: unknown): Promise<void> {
+  async #onHello(token: unknown): Promise<void> {
     try {
       if (typeof token === 'string' && token !== '') await this.#options.logIn(token);
       this.#send(['{"type":"hello_ok"}']);
@@ -118,7 +118,8 @@ export class HranaSocket {
 
   /** @throws {HranaError} if the message is too malformed to respond to */
   async #onRequest(message: JsonObject): Promise<void> {
-    if (message['type'] !== 'request') throw malformed('unknown type of message');
+    if (message['type'] !== 'request')
+      throw malformed('the "type" of a message must be "hello" or "request"');
     const id = numberOf(message['request_id'], 'request_id');
     const request = objectOf(message['request'], 'request');
     this.#respond(id, await this.#answer(request));
@@ -126,7 +127,7 @@ export class HranaSocket {
 
   async #answer(request: JsonObject): Promise<Answer> {
     try {
-      return await this.#carryOut(request);
+      return await this.#dispatch(request);
     } catch (cause) {
       if (cause instanceof HranaError) return failed(cause.code, cause);
       if (cause instanceof QuorliteError) return failed(libsqlCodeOf(cause), cause);
@@ -135,7 +136,7 @@ export class HranaSocket {
   }
 
   /** Dispatches a request. It is queued on its stream synchronously, which preserves order. */
-  #carryOut(request: JsonObject): Promise<Answer> | Answer {
+  #dispatch(request: JsonObject): Promise<Answer> | Answer {
     this.#options.checkAccess();
     switch (request['type']) {
       case 'open_stream':
@@ -179,7 +180,10 @@ export class HranaSocket {
     return done('close_stream');
   }
 
-  /** Closes a stream after its requests finish. After a disconnect, queued ones are dropped. */
+  /**
+   * Closes a stream after its pending requests have finished. If the client has disconnected, the
+   * requests that have not started are skipped.
+   */
   async #close(open: OpenStream): Promise<void> {
     if (this.#isGone) open.reader.leave();
     await open.last;
@@ -259,7 +263,7 @@ export class HranaSocket {
   #end(cause: unknown): void {
     const { socket, onFailure } = this.#options;
     if (cause instanceof HranaError || cause instanceof QuorliteError) {
-      // RFC 6455, section 5.5: a control frame has at most 125 bytes.
+      // Truncate the reason. A close frame holds at most 125 bytes (RFC 6455, section 5.5).
       socket.close(CLOSE.protocolError, messageOf(cause).slice(0, 100));
       return;
     }
@@ -275,5 +279,5 @@ function bytesOf(json: Json): Buffer {
 }
 
 function ignore(): void {
-  // The caller of `#inOrder` receives the result or error.
+  // Intentionally empty.
 }

@@ -53,7 +53,7 @@ export function isWebSocket({ headers }: IncomingMessage): boolean {
   return headers.upgrade?.toLowerCase() === 'websocket';
 }
 
-/** Hrana over WebSocket, at any path. */
+/** Accepts WebSocket connections for Hrana, libSQL's client protocol, at any URL path. */
 export class HranaSockets {
   readonly #options: HranaSocketsOptions;
   readonly #server: WebSocketServer;
@@ -87,7 +87,8 @@ export class HranaSockets {
       const database = isMain
         ? databases.main
         : await findDatabase(databases, name, access).catch((cause: unknown) => {
-            // Defer the error, so that unauthorized clients cannot learn which databases exist.
+            // Report the error only after login, so that unauthorized clients cannot learn which
+            // databases exist.
             if (mayAsk(access, name)) throw cause;
             return QuorliteError.from(cause, 'not-ready');
           });
@@ -117,7 +118,7 @@ export class HranaSockets {
   }): void {
     const sender = senderOf(request);
     let { authorization } = sender;
-    /** Permissions as of the last login. Streams check the current ones for each request. */
+    /** The permissions at the last login. `Stream` also checks the current ones per request. */
     let known = first;
     const isAuthorized = (): boolean => mayAsk(known, name);
     const { gate, answers, inFlight, limits, logger, turns } = this.#options;
@@ -171,8 +172,8 @@ export class HranaSockets {
   }
 
   /**
-   * Measures a message's duration until the returned function is called. The metric's outcome label
-   * is `ok` even if the request fails.
+   * Starts timing the handling of a WebSocket message. The returned function calls `release` and
+   * records the duration. The metric's outcome label is `ok` even if the request failed.
    */
   #begin(release: () => void): () => void {
     const since = performance.now();

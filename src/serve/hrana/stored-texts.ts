@@ -4,7 +4,10 @@ import { type JsonObject, numberOf, textOf } from './json.ts';
 /** Maximum stored SQL statements. libSQL's client stores 30 per stream and 100 per connection. */
 const TEXTS_MAX = 128;
 
-/** Maximum total length of stored SQL. Over HTTP, every request carries it all in its baton. */
+/**
+ * Maximum total length of stored SQL. It is small because, over HTTP, all stored SQL is part of the
+ * stream token (the baton) that the client sends with every request.
+ */
 const LENGTH_MAX = 262_144;
 
 /** SQL texts that a client has stored under ids of its own choice. */

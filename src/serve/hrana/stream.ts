@@ -23,7 +23,7 @@ import {
 
 /** The transaction of a stream. */
 export interface OpenTransaction {
-  /** The name that the database assigned to the transaction. */
+  /** The random token by which the database identifies the transaction. */
   readonly name: string;
   readonly isReadOnly: boolean;
 }
@@ -40,7 +40,7 @@ export interface StreamOptions {
   readonly transaction: OpenTransaction | null;
   /** The `Idempotency-Key` for the stream's writes, or null. */
   readonly key: string | null;
-  /** Read consistency options, and when writes are acknowledged. */
+  /** The options for each database request, such as the read consistency level and timeout. */
   readonly read: Omit<ReadRequest, 'work' | 'transaction' | 'mayStayOpen'> & Parameters['promise'];
 }
 
@@ -58,7 +58,10 @@ export function readsOf(
 export interface RunOptions {
   /** Whether the client may continue a transaction that the batch leaves open. */
   readonly mayStayOpen: boolean;
-  /** The result format. Use `typed` with `ask`, and decode the results with `readTyped`. */
+  /**
+   * Selects a special result format. Results in the `typed` format must be fetched with
+   * `Stream.ask` and decoded with `readTyped`.
+   */
   readonly kind?: 'describe' | 'cursor' | 'typed';
 }
 
@@ -86,7 +89,7 @@ export class Stream {
     return this.#transaction;
   }
 
-  /** The log index and the serving node of the last reply. */
+  /** The log index of the last reply, and the node that served it. */
   get seen(): Pick<Reply, 'index' | 'servedBy'> {
     return this.#seen;
   }
@@ -107,7 +110,7 @@ export class Stream {
     return readHranaResults((await this.ask(batch, options)).body);
   }
 
-  /** The same as `run`, with the results still encoded. */
+  /** Runs a batch as `run` does, but returns the database's reply without decoding it. */
   async ask(batch: Batch, options: RunOptions): Promise<Reply> {
     if (this.#isClosed) throw new HranaError('STREAM_CLOSED', 'The stream is closed');
     const statements = batch.statements.map(withoutConcurrent);
@@ -115,7 +118,8 @@ export class Stream {
     try {
       const { access: ask, name } = this.#options;
       const access = await ask();
-      // A read-only user's batches run as reads: writes fail, but transactions still work.
+      // If the user may not write, run every batch as a read. A statement that writes then fails,
+      // but BEGIN and COMMIT still work.
       const mayWrite = access.permits('execute', name);
       const isRead =
         !mayWrite || this.#isRead(statements, options, access.rightsOn(name, 'execute'));

@@ -29,7 +29,7 @@ test('insideOf() strips only a transaction that encloses all statements', () => 
     ['BEGIN', 'SELECT 1', 'COMMIT', 'SELECT 2', 'COMMIT', 'BEGIN'],
   ])
     assert.equal(inside(...texts), null, texts.join());
-  // Savepoint statements are kept, for the database to classify.
+  // ROLLBACK TO does not end the transaction, so it is not stripped.
   assert.deepEqual(inside('BEGIN', 'ROLLBACK TO a', 'COMMIT'), ['ROLLBACK TO a']);
 });
 

@@ -69,7 +69,10 @@ export function asRead(
   return { statements: read, isOpen: open };
 }
 
-/** Replaces `autocommit` with a constant: an empty `and` is true, an empty `or` is false. */
+/**
+ * Replaces each `autocommit` test in `condition` with the constant `isAutocommit`. Conditions have
+ * no literals, so true is written as an empty `and`, and false as an empty `or`.
+ */
 function settle(condition: Condition, isAutocommit: boolean): Condition {
   switch (condition.kind) {
     case 'autocommit':

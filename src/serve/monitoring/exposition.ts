@@ -3,7 +3,7 @@ import { BOUNDS_MS, type Histogram } from '../../base/histogram.ts';
 /** Names and values that tell the series of a metric apart. */
 export type Labels = Readonly<Record<string, string>>;
 
-/** One series, and its value. */
+/** The labels and the current value of one time series. */
 export type Sample<Value = number> = readonly [labels: Labels, value: Value];
 
 /** The Prometheus text format: https://prometheus.io/docs/instrumenting/exposition_formats */

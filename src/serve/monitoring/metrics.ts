@@ -7,8 +7,9 @@ import type { RequestMeasures } from './requests.ts';
 export interface ServerNumbers {
   readonly connections: number;
   readonly inFlight: number;
-  /** Memory used by large request bodies; `untakenBytes` is the same for unread responses. */
+  /** Memory used by large request bodies. */
   readonly bodyBytes: number;
+  /** Memory used by large responses that clients have not read yet. */
   readonly untakenBytes: number;
 }
 
@@ -49,7 +50,7 @@ function writeServer(out: Exposition, { requests, server }: MonitoringSources): 
   const { connections, inFlight, bodyBytes, untakenBytes } = server();
   out.histogram(
     'quorlite_http_request_duration_seconds',
-    'HTTP requests, by route and by outcome: ok, refused (4xx), failed.',
+    'Duration of HTTP requests, by route and by outcome: ok, refused (4xx), failed.',
     [...requests.routes].flatMap(([route, durations]) =>
       Object.entries(durations).map(([outcome, one]) => [{ route, outcome }, one] as const),
     ),
@@ -59,7 +60,7 @@ function writeServer(out: Exposition, { requests, server }: MonitoringSources): 
     'Error responses, by status and by the code in X-QUORLITE-ERROR.',
     requests.errors.map(({ status, code, count }) => [{ status, code }, count] as const),
   );
-  out.gauge('quorlite_http_connections', 'Open connections of clients.', connections);
+  out.gauge('quorlite_http_connections', 'Open client connections.', connections);
   out.counter(
     'quorlite_http_connections_refused_total',
     'Connections rejected because of the connection limit.',
@@ -78,7 +79,7 @@ function writeNode(out: Exposition, node: NodeReport): void {
   const { measures } = node;
   out.histogram(
     'quorlite_execution_duration_seconds',
-    'Requests that SQLite executed on this node, by kind: read, write.',
+    'Time that SQLite took to execute requests on this node, by kind: read, write.',
     [
       [{ kind: 'read' }, measures.reads],
       [{ kind: 'write' }, measures.writes],
@@ -101,7 +102,7 @@ function writeNode(out: Exposition, node: NodeReport): void {
   );
   out.counter(
     'quorlite_checkpoints_total',
-    'Times that a database was written to its file.',
+    'Checkpoints, which write recent changes to the database file.',
     measures.checkpoints,
   );
   out.counter(
@@ -118,7 +119,7 @@ function writeNode(out: Exposition, node: NodeReport): void {
 
 function writeCluster(out: Exposition, node: NodeReport): void {
   const { measures } = node;
-  out.gauge('quorlite_members', 'Nodes of the cluster, this one included.', node.members);
+  out.gauge('quorlite_members', 'Nodes in the cluster, including this node.', node.members);
   out.gauge(
     'quorlite_members_connected',
     'Other nodes that this one is connected to.',
@@ -142,7 +143,7 @@ function writeCluster(out: Exposition, node: NodeReport): void {
   );
   out.counter(
     'quorlite_chain_version_queries_total',
-    'Requests sent to the tail of a chain for the committed version.',
+    'Requests that asked the last node of a chain which version is committed.',
     measures.versionQueries,
   );
   out.gauge(
@@ -226,9 +227,13 @@ function writeBackups(out: Exposition, backups: BackupCounts | null): void {
 function writeProcess(out: Exposition, { process: measures }: MonitoringSources): void {
   const { rss, heapTotal, heapUsed, external } = process.memoryUsage();
   const { user, system } = process.cpuUsage();
-  out.counter('process_cpu_seconds_total', 'Processor time.', (user + system) / 1e6);
+  out.counter('process_cpu_seconds_total', 'CPU time used by the process.', (user + system) / 1e6);
   out.gauge('process_resident_memory_bytes', 'Resident memory.', rss);
-  out.gauge('process_start_time_seconds', 'When the process began.', performance.timeOrigin / 1000);
+  out.gauge(
+    'process_start_time_seconds',
+    'Start time of the process, in seconds since 1970.',
+    performance.timeOrigin / 1000,
+  );
   out.gauge('nodejs_heap_size_total_bytes', 'Total JavaScript heap size.', heapTotal);
   out.gauge('nodejs_heap_size_used_bytes', 'JavaScript heap in use.', heapUsed);
   out.gauge('nodejs_external_memory_bytes', 'Memory outside the JavaScript heap.', external);
@@ -244,7 +249,7 @@ function writeProcess(out: Exposition, { process: measures }: MonitoringSources)
   );
   out.histogram(
     'nodejs_gc_duration_seconds',
-    'Garbage collections by kind: minor, major, incremental, weakcb.',
+    'Duration of garbage collections, by kind: minor, major, incremental, weakcb.',
     [...measures.collections].map(([kind, one]) => [{ kind }, one]),
   );
 }

@@ -3,10 +3,11 @@ import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { Histogram } from '../../base/histogram.ts';
 
 /** How often the event loop is checked for delays. */
-const LOOK_MS = 100;
+const CHECK_MS = 100;
 
-/** The longest check interval, used below `IDLE_SHARE` utilization to avoid needless wake-ups. */
-const IDLE_LOOK_MS = 2000;
+/** While the process is idle, the check interval grows up to this value to save CPU time. */
+const IDLE_CHECK_MS = 2000;
+/** The process counts as idle if its event loop is busy for less than this fraction of the time. */
 const IDLE_SHARE = 0.02;
 
 const KINDS: ReadonlyMap<number, string> = new Map([
@@ -19,7 +20,7 @@ const KINDS: ReadonlyMap<number, string> = new Map([
 /** Measures garbage collection pauses and event loop delays of the whole process. */
 export class ProcessMeasures {
   readonly delays: Histogram = new Histogram();
-  /** Garbage collections, by kind. */
+  /** The durations of garbage collections, by kind. */
   readonly collections: ReadonlyMap<string, Histogram> = new Map(
     [...KINDS.values()].map((kind) => [kind, new Histogram()]),
   );
@@ -31,10 +32,10 @@ export class ProcessMeasures {
   });
   #timer: NodeJS.Timeout | null = null;
 
-  /** Measures until `stop`. */
+  /** Starts measuring. Measurement continues until `stop` is called. */
   start(): void {
     this.#observer.observe({ entryTypes: ['gc'] });
-    this.#lookAfter(LOOK_MS);
+    this.#checkAfter(CHECK_MS);
   }
 
   stop(): void {
@@ -42,13 +43,13 @@ export class ProcessMeasures {
     if (this.#timer !== null) clearTimeout(this.#timer);
   }
 
-  #lookAfter(ms: number): void {
+  #checkAfter(ms: number): void {
     const dueAt = performance.now() + ms;
     const before = performance.eventLoopUtilization();
     this.#timer = setTimeout(() => {
       this.delays.observe(Math.max(0, performance.now() - dueAt));
       const isIdle = performance.eventLoopUtilization(before).utilization < IDLE_SHARE;
-      this.#lookAfter(isIdle ? Math.min(2 * ms, IDLE_LOOK_MS) : LOOK_MS);
+      this.#checkAfter(isIdle ? Math.min(2 * ms, IDLE_CHECK_MS) : CHECK_MS);
     }, ms).unref();
   }
 }
