@@ -342,3 +342,30 @@ test('in a transaction, UNKNOWN_OUTCOME is reported only if the statement may co
   }
   assert.deepEqual(codes, ['TRANSACTION_ENDED', 'UNKNOWN_OUTCOME']);
 });
+
+test('HranaSocket stops reading from a client that does not read its responses', async (t) => {
+  const unsent: (() => void)[] = [];
+  const socket = Object.assign(new EventEmitter(), {
+    isPaused: false,
+    pause: (): boolean => (socket.isPaused = true),
+    resume: (): boolean => (socket.isPaused = false),
+    send: (_json: Buffer, _options: object, sent: () => void) => unsent.push(sent),
+  });
+  const none = (): (() => void) => () => undefined;
+  const fail = (): never => assert.fail();
+  const options = { waitingMax: 3, hold: none, count: none, makeStream: fail, logIn: fail };
+  void new HranaSocket({
+    ...options,
+    checkAccess: fail,
+    socket: socket as unknown as WebSocket,
+    onBusy: t.mock.fn(),
+    onFailure: fail,
+  });
+  for (let count = 0; count < 3; count++) {
+    socket.emit('message', Buffer.from('{"type":"hello"}'), false);
+    await new Promise(setImmediate);
+  }
+  assert.equal(socket.isPaused, true);
+  for (const sent of unsent) sent();
+  assert.equal(socket.isPaused, false);
+});

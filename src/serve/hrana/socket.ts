@@ -18,7 +18,7 @@ export interface HranaSocketOptions {
   /** Checks that the client may send requests. @throws {QuorliteError} `unauthorized` */
   readonly checkAccess: () => void;
   readonly makeStream: (reader: Reader) => Stream;
-  /** Maximum number of pending requests. At this limit, reading from the socket pauses. */
+  /** Reading from the socket pauses at this many pending requests and unsent responses. */
   readonly waitingMax: number;
   /** Reserves memory for a request and returns a function that releases it. */
   readonly hold: (bytes: number) => () => void;
@@ -64,6 +64,8 @@ export class HranaSocket {
   /** The client's stored SQL. Copied on write, so later changes do not affect queued requests. */
   #texts = new StoredTexts();
   #waiting = 0;
+  /** The number of pending requests, plus the responses not yet written to the socket. */
+  #backlog = 0;
   /** Resolves when the latest message may be parsed. This keeps messages in arrival order. */
   #turn: Promise<void | null> = Promise.resolve();
   #isGone = false;
@@ -84,10 +86,10 @@ export class HranaSocket {
   }
 
   async #onMessage(bytes: Buffer, isBinary: boolean): Promise<void> {
-    const { hold, onBusy, socket, waitingMax } = this.#options;
+    const { hold, onBusy } = this.#options;
     const release = hold(bytes.length);
     if (this.#waiting++ === 0) onBusy(true);
-    if (this.#waiting === waitingMax) socket.pause();
+    this.#growBacklog();
     try {
       this.#turn = this.#turn.then(() => turnFor(bytes.length));
       await this.#turn;
@@ -99,8 +101,8 @@ export class HranaSocket {
       this.#end(cause);
     } finally {
       release();
-      if (this.#waiting-- === waitingMax) socket.resume();
-      if (this.#waiting === 0) onBusy(false);
+      this.#shrinkBacklog();
+      if (--this.#waiting === 0) onBusy(false);
     }
   }
 
@@ -257,7 +259,20 @@ export class HranaSocket {
     const { count, socket } = this.#options;
     if (this.#isGone) return;
     const bytes = bytesOf(json);
-    socket.send(bytes, { binary: false }, count(bytes.length));
+    const release = count(bytes.length);
+    this.#growBacklog();
+    socket.send(bytes, { binary: false }, () => {
+      release();
+      this.#shrinkBacklog();
+    });
+  }
+
+  #growBacklog(): void {
+    if (++this.#backlog === this.#options.waitingMax) this.#options.socket.pause();
+  }
+
+  #shrinkBacklog(): void {
+    if (this.#backlog-- === this.#options.waitingMax) this.#options.socket.resume();
   }
 
   #end(cause: unknown): void {
