@@ -13,6 +13,7 @@ import { refuse } from '../http/error.ts';
 import { MAIN, namespaceIn, parseTarget, senderOf } from '../http/exchange.ts';
 import { parseParameters } from '../http/parameters.ts';
 import { namespaceOf } from '../http/router.ts';
+import { answerPings } from '../pings.ts';
 import { checkReadsAll, Follower, type ChangeBatch } from './follower.ts';
 
 /** Maximum size of a client's message. It is small because the server ignores these messages. */
@@ -35,6 +36,7 @@ export class ChangeSockets {
   readonly #options: ChangeSocketsOptions;
   readonly #server = new WebSocketServer({
     noServer: true,
+    autoPong: false,
     clientTracking: false,
     maxPayload: MESSAGE_BYTES_MAX,
   });
@@ -54,6 +56,7 @@ export class ChangeSockets {
       const follower = await this.#follow(request);
       const first = await follower.next(0);
       this.#server.handleUpgrade(request, socket, head, (client) => {
+        answerPings(client);
         void this.#run(client, follower, first);
       });
     } catch (cause) {

@@ -369,3 +369,19 @@ test('HranaSocket stops reading from a client that does not read its responses',
   for (const sent of unsent) sent();
   assert.equal(socket.isPaused, false);
 });
+
+test('a WebSocket queues one pong at a time, and answers the latest ping', async (t) => {
+  await using setup = await setUp();
+  await using client = await Client.connect(setup);
+  const { mock } = t.mock.method(WebSocket.prototype, 'pong', () => undefined);
+  for (const data of ['a', 'b', 'c']) client.socket.ping(data);
+  client.socket.send('{"type":"hello"}');
+  await client.hear(1);
+  assert.equal(mock.callCount(), 1);
+  const sent = mock.calls[0]?.arguments[2] as () => void;
+  sent();
+  assert.deepEqual(
+    mock.calls.map((call) => String(call.arguments[0])),
+    ['a', 'c'],
+  );
+});

@@ -22,6 +22,7 @@ import type { Turns } from '../http/turns.ts';
 import type { InFlight } from '../in-flight.ts';
 import { reportInternal } from '../internal-error.ts';
 import type { RequestMeasures } from '../monitoring/requests.ts';
+import { answerPings } from '../pings.ts';
 import { HranaSocket } from './socket.ts';
 import { readsOf, Stream } from './stream.ts';
 
@@ -62,6 +63,7 @@ export class HranaSockets {
     this.#options = options;
     this.#server = new WebSocketServer({
       noServer: true,
+      autoPong: false,
       clientTracking: false,
       maxPayload: options.limits.bodyBytesMax,
       handleProtocols: (offered) => PROTOCOLS.find((name) => offered.has(name)) ?? false,
@@ -124,6 +126,7 @@ export class HranaSockets {
     const { gate, answers, inFlight, limits, logger, turns } = this.#options;
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
     this.#server.handleUpgrade(request, socket, head, (client) => {
+      answerPings(client);
       this.#countArriving(socket, client, isAuthorized);
       const level = String(request.headers['x-quorlite-level'] ?? '');
       void new HranaSocket({
