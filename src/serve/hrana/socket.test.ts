@@ -385,3 +385,13 @@ test('a WebSocket queues one pong at a time, and answers the latest ping', async
     ['a', 'c'],
   );
 });
+
+test('HranaSocket limits the number of open cursors', async () => {
+  await using setup = await setUp();
+  setup.database.onData = () => Promise.resolve(replyOf(ENTRIES));
+  await using client = await Client.connect(setup);
+  client.send({ type: 'open_stream', stream_id: 1 });
+  for (let id = 0; id <= 1024; id++)
+    client.send({ type: 'open_cursor', stream_id: 1, cursor_id: id, batch: { steps: [] } });
+  assert.equal(JSON.stringify(await client.hear(1026)).match(/TOO_MANY_CURSORS/g)?.length, 1);
+});

@@ -33,6 +33,9 @@ export interface HranaSocketOptions {
 /** Maximum streams per connection. Clients open one per transaction, or even one per request. */
 const STREAMS_MAX = 1_024;
 
+/** Maximum open cursors per connection. Hrana clients open at most one per stream. */
+const CURSORS_MAX = STREAMS_MAX;
+
 /** WebSocket close codes: RFC 6455, section 7.4.1. */
 const CLOSE = { protocolError: 1002, internalError: 1011 } as const;
 
@@ -205,6 +208,8 @@ export class HranaSocket {
     const batch = readBatch(request['batch'], this.#texts);
     const id = numberOf(request['cursor_id'], 'cursor_id');
     void this.#closeCursor(id);
+    if (this.#cursors.size >= CURSORS_MAX)
+      throw new HranaError('TOO_MANY_CURSORS', `Cannot open more than ${CURSORS_MAX} cursors`);
     this.#cursors.set(id, cursor);
     return this.#inOrder(open, async () => {
       const results = await open.stream.run(batch, { mayStayOpen: true, kind: 'cursor' });
