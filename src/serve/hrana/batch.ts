@@ -1,7 +1,7 @@
 /** Converts Hrana statements and batches to the database's types. */
 
 import type { Condition, Statement, Value } from '../../command/command.ts';
-import { CONDITION_DEPTH_MAX } from '../../command/limits.ts';
+import { CONDITION_DEPTH_MAX, WORK_BYTES_MAX } from '../../command/limits.ts';
 import { splitScript } from '../../sql/splitter.ts';
 import { HranaError, malformed } from './error.ts';
 import { arrayOf, numberOf, objectOf, textOf } from './json.ts';
@@ -35,9 +35,18 @@ export interface Batch {
 /** Parses a Hrana `Batch`, including quorlite's `atomic` extension. @throws {HranaError} */
 export function readBatch(given: unknown, texts: StoredTexts): Batch {
   let wantsRows = false;
+  let storedLength = 0;
   const { steps, atomic } = objectOf(given, 'batch');
   const statements = arrayOf(steps, 'steps').map((element) => {
     const { stmt, condition } = objectOf(element, 'a step');
+    // Check the size before parsing. By repeating the id of a long stored statement, a small
+    // request could otherwise make the server parse gigabytes of SQL.
+    const fields = objectOf(stmt, 'stmt');
+    if (typeof fields['sql'] !== 'string') storedLength += texts.of(fields).length;
+    if (storedLength > WORK_BYTES_MAX) {
+      const text = `A batch cannot have more than ${WORK_BYTES_MAX} bytes of stored SQL`;
+      throw new HranaError('TOO_LARGE', text);
+    }
     const read = readStatement(stmt, texts);
     wantsRows ||= read.wantsRows;
     const [statement] = read.statements;
