@@ -9,7 +9,7 @@ import { refuse } from '../http/error.ts';
 import { bodyOf, type Handler, type Route } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
 import type { InFlight } from '../in-flight.ts';
-import { answer, type Context, entriesOf, errorJson, type Json } from './answer.ts';
+import { answer, type Context, entriesOf, errorJson, failed, type Json } from './answer.ts';
 import { readBatch } from './batch.ts';
 import { batonOf, readBaton } from './baton.ts';
 import { HranaError } from './error.ts';
@@ -26,6 +26,14 @@ export interface HranaRoutesOptions {
 
 /** The content type has no charset parameter, because libSQL clients require this exact value. */
 const contentType = 'application/json';
+
+/** A pipeline keeps all its results in memory, so it stops once they exceed this size. */
+const RESULTS_BYTES_MAX = 134_217_728;
+
+const RESULTS_TOO_LARGE = failed(
+  'RESPONSE_TOO_LARGE',
+  new Error('The request was not executed: the earlier results of the pipeline are too large'),
+);
 
 /** Handles one HTTP request on a stream and returns the response body. */
 type Respond = (context: Context, body: JsonObject) => Promise<Json>;
@@ -107,12 +115,19 @@ function refusalOf(cause: unknown): {
 /**
  * Handles `POST /v2/pipeline` and `/v3/pipeline`: runs requests in order, with a result for each.
  */
-async function runPipeline(context: Context, body: JsonObject): Promise<Json> {
+export async function runPipeline(context: Context, body: JsonObject): Promise<Json> {
   const requests = arrayOf(body['requests'], 'requests').map((each) => objectOf(each, 'a request'));
   const results: Json[] = [];
+  let bytes = 0;
   for (const [at, request] of requests.entries()) {
     const mayStayOpen = requests[at + 1]?.['type'] !== 'close';
-    const { isError, json } = await answer(context, request, mayStayOpen);
+    const isRefused = bytes > RESULTS_BYTES_MAX && request['type'] !== 'close';
+    // Close the stream, so that a transaction cannot be committed without the refused statements.
+    if (isRefused) context.stream.close();
+    const { isError, json } = isRefused
+      ? RESULTS_TOO_LARGE
+      : await answer(context, request, mayStayOpen);
+    for (const chunk of json) bytes += chunk.length;
     const head = isError ? '{"type":"error","error":' : '{"type":"ok","response":';
     results.push([at === 0 ? head : `,${head}`, ...json, '}']);
   }
