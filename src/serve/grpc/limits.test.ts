@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type ClientHttp2Stream, connect, type IncomingHttpHeaders } from 'node:http2';
+import type { Writable } from 'node:stream';
 import { after, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 
@@ -9,14 +10,19 @@ import { listenGrpc } from '../../grpc/listener.ts';
 import { BodyBudget } from '../http/body-budget.ts';
 import { limitCalls } from './limits.ts';
 import { resqliteServices } from './resqlite.ts';
+import { SQL_SERVICE } from './sql.ts';
 
 const limits = {
   callsMax: 2,
   arriving: new BodyBudget(500_000),
   untaken: new BodyBudget(1_500_000),
 };
+const Transaction = (call: Writable): void => void call.on('data', () => call.write({}));
 const listener = await listenGrpc('127.0.0.1:0', {
-  services: resqliteServices(() => Promise.resolve([['x'.repeat(1_000_000)]]), silentLogger),
+  services: [
+    { ...SQL_SERVICE, handlers: { Transaction } },
+    ...resqliteServices(() => Promise.resolve([['x'.repeat(1_000_000)]]), silentLogger),
+  ],
   interceptors: [limitCalls(limits)],
 });
 // Connect on first use. Other test files may run between loading this file and running its tests,
@@ -86,4 +92,17 @@ test('limitCalls() refuses a call when its service has too many open calls', asy
   assert.match(await refusalOf(begin()), /too many calls are open \(limit 2\)/);
   const other = begin({ ':path': '/proto_resqlite.ReSqlite/SendSqlCommand' }).end(REQUEST);
   assert.ok(Buffer.concat(await other.toArray()).length > 1_000_000);
+});
+
+test('limitCalls() counts the latest request of a streaming call while it is idle', async () => {
+  const stream = begin({ ':path': '/quorlite.v1.Sql/Transaction' });
+  // A request with a string field of 128 KiB.
+  const large = Buffer.concat([Buffer.from('00000200041a808008', 'hex'), Buffer.alloc(131_072)]);
+  for (const request of [large, Buffer.alloc(5), large]) {
+    stream.write(request);
+    await once(stream, 'data');
+    assert.equal(limits.arriving.bytes > 0, request === large);
+  }
+  stream.destroy();
+  while (limits.arriving.bytes > 0) await turn();
 });

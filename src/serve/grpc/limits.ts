@@ -22,7 +22,7 @@ export interface CallLimits {
    * anonymous health checks and reflection calls cannot use up the limit for SQL calls.
    */
   readonly callsMax: number;
-  /** The memory budget for partially received messages. */
+  /** The memory budget for partially received messages, and for the latest one of each stream. */
   readonly arriving: BodyBudget;
   /** The memory budget for responses that clients have not read yet. */
   readonly untaken: BodyBudget;
@@ -66,13 +66,15 @@ export function limitCalls({ callsMax, arriving, untaken }: CallLimits): ServerI
         stream.close();
       }
     });
-    const response: ArrivingBody = new ArrivingBody(() => {
-      untaken.release(response);
-      stream.destroy();
-    });
+    const response = reservationOf(stream, untaken);
+    // A streaming handler keeps its latest request in memory while it waits for the next one.
+    const latest = reservationOf(stream, arriving);
     const begin = (): void => {
+      const { bytes } = request;
       hasBegun = true;
       arriving.release(request);
+      arriving.release(latest);
+      if (method.requestStream) arriving.hold(latest, bytes);
     };
     limitDecoding(method.path, call);
     const count = countOf(counts, method.path);
@@ -84,7 +86,6 @@ export function limitCalls({ callsMax, arriving, untaken }: CallLimits): ServerI
     stream.once('close', () => {
       count.calls--;
       arriving.release(request);
-      untaken.release(response);
     });
     return new ServerInterceptingCall(method.requestStream ? new AlternatingCall(call) : call, {
       start: (start) => {
@@ -113,6 +114,19 @@ export function limitCalls({ callsMax, arriving, untaken }: CallLimits): ServerI
       },
     });
   };
+}
+
+/**
+ * Creates an empty reservation in a memory budget, which is released when `stream` closes. If the
+ * budget evicts the reservation to make room for another client, the stream is destroyed.
+ */
+function reservationOf(stream: ServerHttp2Stream, budget: BodyBudget): ArrivingBody {
+  const reservation: ArrivingBody = new ArrivingBody(() => {
+    budget.release(reservation);
+    stream.destroy();
+  });
+  stream.once('close', () => budget.release(reservation));
+  return reservation;
 }
 
 function countOf(counts: Map<string, { calls: number }>, path: string): { calls: number } {
