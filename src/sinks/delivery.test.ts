@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 
 import { splitChanges } from '../changes/records.suite.ts';
+import { ChangesWriter } from '../changes/writer.ts';
 import { DEFAULT_SINK } from '../command/sink-settings.ts';
 import { Delivery } from './delivery.ts';
 
@@ -24,4 +25,30 @@ test('run() sends all rows of a transaction that spans several log entries', asy
   }).run(end.signal);
   const text = await readFile(`${directory}/sinks/out`, 'utf8');
   assert.deepEqual(text.match(/"v":\d/g), ['"v":1', '"v":2', '"v":3']);
+});
+
+test('run() ends a batch after 4 MiB of changes', async () => {
+  const writer = new ChangesWriter(1e9);
+  writer.schema('x'.repeat(2 ** 20));
+  writer.end();
+  const [bytes = new Uint8Array()] = writer.take();
+  const end = new AbortController();
+  // The rqlite format omits schema changes, so nothing is printed.
+  const sink = { ...DEFAULT_SINK, url: 'stdout:', envelope: 'rqlite' } as const;
+  const delivery = new Delivery({
+    changes: ({ after }) => {
+      const indexes = [1, 2, 3].map((offset) => (after ?? 0) + offset);
+      const records = indexes.map((index) => ({ index, clockMs: 0, compression: 0, bytes }));
+      return Promise.resolve({ records, through: Math.max(...indexes) });
+    },
+    sink: { ...sink, batchSize: 9, batchDelayMs: 600_000 },
+    source: { database: 'main', node: 'a', sink },
+    place: { database: 'main', directory: '' },
+    save: () => {
+      end.abort();
+      return Promise.resolve();
+    },
+  });
+  await delivery.run(end.signal);
+  assert.equal(delivery.status.index, 4);
 });

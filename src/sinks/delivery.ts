@@ -29,6 +29,12 @@ const LAST_SAVE_MS = 1000;
 /** How often the sink's position is saved while there is nothing to send. */
 const SAVE_IDLE_MS = 60_000;
 
+/**
+ * Once a batch has this many bytes of stored changes, it ends with the current transaction. The
+ * whole batch is held in memory and encoded as one string.
+ */
+const BATCH_BYTES = 4_194_304;
+
 /** The start position that makes a sink receive all changes that are still stored. */
 const ALL = { index: 1, count: 0 } as const;
 
@@ -130,15 +136,22 @@ export class Delivery {
     /** The parts of the current transaction, collected until its last part has been read. */
     let parts: ChangedTransaction[] = [];
     let until = Infinity;
+    let bytes = 0;
+    const finish = (through: number): Batch => {
+      const encoded = entries.length === 0 ? null : ENVELOPES[sink.envelope](entries, source);
+      return { encoded, through };
+    };
     for (let after = this.#position.index - 1; ;) {
       const leftMs = Math.min(WAIT_MS, Math.max(0, Math.ceil(until - performance.now())));
       const request = { after, timeoutMs: leftMs, reader: this.#reader };
       const { records, through } = await changes(request);
       for (const record of records) {
+        bytes += record.bytes.length;
         parts.push(...transactions.read(record));
         if (parts.length === 0 || parts.at(-1)?.id === null) continue;
         entries.push({ index: record.index, timeMs: record.clockMs, transactions: parts });
         parts = [];
+        if (bytes >= BATCH_BYTES && !transactions.isInTransaction) return finish(record.index);
       }
       after = through;
       if (until === Infinity) until = performance.now() + sink.batchDelayMs;
@@ -147,8 +160,7 @@ export class Delivery {
       // transactions, so the rest of this one is available immediately.
       if (transactions.isInTransaction && records.length > 0) continue;
       if (entries.length > 0 && !isFull && !signal.aborted) continue;
-      const encoded = entries.length === 0 ? null : ENVELOPES[sink.envelope](entries, source);
-      return { encoded, through };
+      return finish(through);
     }
   }
 
