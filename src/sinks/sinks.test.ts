@@ -26,3 +26,25 @@ test('run() saves no position for a sink that was removed', async (t) => {
   await new Sinks({ directory: '', own: null, logger: silentLogger }).run(node, end.signal);
   assert.equal(databases.configure.mock.callCount(), 0);
 });
+
+test('run() starts the sinks of a database when another database has no leader', async (t) => {
+  const end = new AbortController();
+  const settings = { sinks: { out: { url: 'stdout:' } } };
+  const caughtUp = (): Promise<void> => {
+    end.abort();
+    return Promise.reject(new Error('no leader'));
+  };
+  const changes = t.mock.fn(() => Promise.resolve({ records: [], through: 0 }));
+  const databases = {
+    known: () => ['other', 'main'].map((name, id) => ({ id, name, settings })),
+    find: (name: string) => ({
+      changes,
+      caughtUp,
+      leader: () => (name === 'main' ? { id: 'a' } : null),
+    }),
+    configure: t.mock.fn(),
+  };
+  const node = { id: 'a', databases } as unknown as RunningNode;
+  await new Sinks({ directory: '', own: null, logger: silentLogger }).run(node, end.signal);
+  assert.equal(changes.mock.callCount(), 1);
+});

@@ -83,7 +83,13 @@ export class Sinks {
       const database = await node.databases.find(info.name);
       const leader = database.leader();
       // Wake an idle database, because it may have undelivered changes.
-      if (leader === null) await database.caughtUp(STEP_MS);
+      if (leader === null) {
+        await database.caughtUp(STEP_MS).catch((error: unknown) => {
+          // Continue, so that a database without a leader does not block the sinks of the others.
+          const fields = { database: info.name, reason: messageOf(error) };
+          this.#options.logger.debug?.('Cannot wake a database that has sinks', fields);
+        });
+      }
       if (leader?.id !== node.id) continue;
       if (isOwn) await this.#configure(node, OWN, this.#options.own ?? {});
       for (const name of names) wanted.set(`${info.name}.${name}`, [info, name]);
