@@ -6,9 +6,11 @@ import { readBackupPlan, readRestorePlan } from './plan.ts';
 import { fetchBackup } from './restore.ts';
 import { BackupSchedule } from './schedule.ts';
 
-/** Paths of configuration files in rqlite's format; null disables the feature. */
+/** The options of an `Archive`. */
 export interface ArchiveOptions {
+  /** Path of the backup configuration file (rqlite's format); null disables automatic backups. */
   readonly autoBackup: string | null;
+  /** Path of the restore configuration file (rqlite's format); null disables the restore. */
   readonly autoRestore: string | null;
   /** The data directory of the node. */
   readonly directory: string;
@@ -17,13 +19,16 @@ export interface ArchiveOptions {
 
 /** Runs a node's automatic backups, and the automatic restore that initializes a new cluster. */
 export class Archive {
-  /** The backup to restore, to be passed in the node's options; null if there is none. */
+  /**
+   * Provides the backup from which a new cluster is initialized. Pass it in the options that open
+   * the node. Null if no restore is configured.
+   */
   readonly initialFile: InitialFile | null;
-  readonly #ending = new AbortController();
+  readonly #stopping = new AbortController();
   readonly #makeSchedule: (node: RunningNode) => BackupSchedule | null;
   #schedule: BackupSchedule | null = null;
 
-  /** @throws {QuorliteError} `configuration` when a file cannot be used */
+  /** @throws {QuorliteError} `configuration` if a configuration file is unreadable or invalid */
   constructor(options: ArchiveOptions, environment: Environment) {
     const { autoBackup, autoRestore, directory, logger } = options;
     const plan = autoBackup === null ? null : readBackupPlan(autoBackup, environment);
@@ -35,7 +40,7 @@ export class Archive {
       restore === null
         ? null
         : {
-            write: (path) => fetchBackup(restore, path, this.#ending.signal),
+            write: (path) => fetchBackup(restore, path, this.#stopping.signal),
             isOptional: restore.continueOnFailure,
           };
   }
@@ -51,12 +56,14 @@ export class Archive {
   }
 
   /**
-   * Makes backups until the node has stopped, and resolves when none is in progress. A restore is
-   * aborted only after the stop; otherwise the node could treat it as failed and continue.
+   * Makes backups until the node has stopped, and resolves when the last backup has ended.
+   *
+   * A restore that is in progress is aborted only after the node has stopped. A running node could
+   * mistake the abort for a failed download, and continue with an empty database.
    */
   async run(node: RunningNode): Promise<void> {
-    const { signal } = this.#ending;
-    void node.stopped.then(() => this.#ending.abort());
+    const { signal } = this.#stopping;
+    void node.stopped.then(() => this.#stopping.abort());
     this.#schedule = this.#makeSchedule(node);
     await this.#schedule?.run(signal);
   }

@@ -8,16 +8,18 @@ import { belongsTo } from './object-name.ts';
 import type { BucketPlace } from './plan.ts';
 import type { Target } from './target.ts';
 
-/** S3 requires parts of at least 5 MiB, and allows at most 10,000 parts. */
+/** The usual size of one part of a multipart upload. S3 requires at least 5 MiB. */
 const PART_BYTES = 8 * 1024 * 1024;
+/** The maximum number of parts that S3 allows in one upload. */
 const PARTS_MAX = 10_000;
 
 /** Timeout of one request, such as the upload of a part. */
 const REQUEST_MS = 300_000;
 
+/** Timeout of the request that aborts a failed multipart upload. */
 const ABORT_MS = 5000;
 
-/** Number of retries after a retryable response, before the whole upload fails. */
+/** How often a request is retried when the service responds with status 429 or 5xx. */
 const RETRIES = 3;
 
 interface Request {
@@ -75,13 +77,13 @@ export class BucketTarget implements Target {
       return part;
     };
     if (size > partBytes) await this.#putParts(name, { size, partBytes, read }, signal);
-    else await this.#ask(name, { method: 'PUT', body: await read(0) }, signal);
+    else await this.#fetchText(name, { method: 'PUT', body: await read(0) }, signal);
   }
 
   async clean(name: string, signal: AbortSignal): Promise<void> {
     const folder = name.slice(0, name.lastIndexOf('/') + 1);
     const query = `?uploads=&prefix=${encodeURIComponent(folder)}`;
-    const list = await this.#ask('', { method: 'GET', query }, signal);
+    const list = await this.#fetchText('', { method: 'GET', query }, signal);
     for (const [upload] of list.matchAll(/<Upload>.*?<\/Upload>/gs)) {
       const object = elementIn(upload, 'Key');
       if (belongsTo(name, object)) await this.#abort(object, elementIn(upload, 'UploadId'), signal);
@@ -90,7 +92,7 @@ export class BucketTarget implements Target {
 
   /** Runs a multipart upload. The object is replaced only after all parts have arrived. */
   async #putParts(name: string, { size, partBytes, read }: Parts, signal: AbortSignal) {
-    const begun = await this.#ask(name, { method: 'POST', query: '?uploads=' }, signal);
+    const begun = await this.#fetchText(name, { method: 'POST', query: '?uploads=' }, signal);
     const id = elementIn(begun, 'UploadId');
     try {
       let parts = '';
@@ -104,9 +106,9 @@ export class BucketTarget implements Target {
       }
       const body = `<CompleteMultipartUpload>${parts}</CompleteMultipartUpload>`;
       const query = `?uploadId=${encodeURIComponent(id)}`;
-      await this.#ask(name, { method: 'POST', query, body }, signal);
+      await this.#fetchText(name, { method: 'POST', query, body }, signal);
     } catch (error) {
-      // If this abort fails, the next `clean` removes the unfinished upload.
+      // If the abort request fails too, `clean()` removes the parts before the next upload.
       await this.#abort(name, id, AbortSignal.timeout(ABORT_MS)).catch(() => {});
       throw error;
     }
@@ -114,13 +116,13 @@ export class BucketTarget implements Target {
 
   async #abort(name: string, id: string, signal: AbortSignal): Promise<void> {
     const query = `?uploadId=${encodeURIComponent(id)}`;
-    await this.#ask(name, { method: 'DELETE', query }, signal);
+    await this.#fetchText(name, { method: 'DELETE', query }, signal);
   }
 
   /** Sends a request and returns the response body. */
-  async #ask(name: string, request: Request, signal: AbortSignal): Promise<string> {
+  async #fetchText(name: string, request: Request, signal: AbortSignal): Promise<string> {
     const text = await (await checked(await this.#send(name, request, signal))).text();
-    // The last request of an upload can fail after its status was sent.
+    // When S3 completes a multipart upload, it can send status 200 and then an error in the body.
     if (text.includes('<Error>')) throw new Error(elementIn(text, 'Message'));
     return text;
   }
@@ -129,7 +131,7 @@ export class BucketTarget implements Target {
     const { method, query = '', body = '' } = request;
     const path = name.split('/').map(encodeURIComponent).join('/');
     const bytes = typeof body === 'string' ? Buffer.from(body) : body;
-    // The service verifies the body with this hash, which is computed off the main thread.
+    // S3 uses this hash to verify the request body. `crypto.subtle` does not block the main thread.
     const hash = Buffer.from(await crypto.subtle.digest('SHA-256', bytes)).toString('hex');
     // A download is streamed and may be large, so it has no request timeout.
     const limits = method === 'GET' ? [signal] : [signal, AbortSignal.timeout(REQUEST_MS)];
@@ -148,19 +150,19 @@ export class BucketTarget implements Target {
   }
 }
 
-/** A file in parts of equal size. */
+/** A file to upload in parts. Every part except the last one is `partBytes` long. */
 interface Parts {
   readonly size: number;
   readonly partBytes: number;
   readonly read: (position: number) => Promise<Uint8Array<ArrayBuffer>>;
 }
 
-/** Returns a successful response. @throws the service's error message otherwise */
+/** Returns `response` if it is successful. Otherwise throws the error that S3 reported. */
 async function checked(response: Response): Promise<Response> {
   if (response.ok) return response;
   const text = await response.text();
   const reason = elementIn(text, 'Message') || elementIn(text, 'Code') || response.statusText;
-  throw new Error(`the service returned ${response.status}: ${reason}`);
+  throw new Error(`the storage service returned HTTP status ${response.status} (${reason})`);
 }
 
 /** Returns the text of the first XML element with this name; empty if there is none. */

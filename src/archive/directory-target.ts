@@ -8,7 +8,10 @@ import { belongsTo } from './object-name.ts';
 import type { DirectoryPlace } from './plan.ts';
 import type { Target } from './target.ts';
 
-/** Stores backups as files. The directory is not created, because it may be a network mount. */
+/**
+ * Stores backups as files in an existing directory. A missing directory is not created: it may be
+ * on a network drive that is not mounted, and the backups would then go to the local disk.
+ */
 export class DirectoryTarget implements Target {
   readonly place: string;
 

@@ -9,12 +9,15 @@ export function timed(name: string, time: Date): string {
   return prefixed(name, time.toISOString().replaceAll(/\D/g, '').slice(0, 14));
 }
 
-/** Returns the name of the record that points to the newest backup called `name`. */
+/** Returns the name of the JSON object that records which backup called `name` is the newest. */
 export function recordName(name: string): string {
   return `${name}.newest.json`;
 }
 
-/** Whether `object` is a backup called `name` (with or without a timestamp) or its record. */
+/**
+ * Whether `object` is a backup called `name` (with or without a timestamp), or the `.newest.json`
+ * object that describes the newest such backup.
+ */
 export function belongsTo(name: string, object: string): boolean {
   const isRecord = object === recordName(name);
   return isRecord || object.replace(/(?<=^|\/)\d{14}_(?=[^/]*$)/, '') === name;

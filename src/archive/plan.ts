@@ -35,8 +35,8 @@ export interface BackupPlan extends Location {
   /** Add a timestamp to the name of each backup. */
   readonly timestamp: boolean;
   /**
-   * The databases to back up, or `*` for all. Each backup name gets the database name as a prefix.
-   * Null means only `main`, without a prefix.
+   * The names of the databases to back up; the name `*` selects all. Each backup's name is prefixed
+   * with the name of its database. If null, only `main` is backed up, and no prefix is added.
    */
   readonly databases: readonly string[] | null;
 }
@@ -88,7 +88,7 @@ function locationIn(fields: Fields): Location {
     return location;
   }
   const instead =
-    'Google Cloud Storage is supported only through its S3 API: use the type s3 with the ' +
+    'Google Cloud Storage is supported only through its S3 API. Use the type s3 with the ' +
     'endpoint https://storage.googleapis.com and an HMAC key';
   throw fields.refusal('type', type === 'gcs' ? instead : 'it must be s3 or file');
 }

@@ -7,7 +7,7 @@ import type { Target } from './target.ts';
 export interface BackupRecord {
   /** The object name of the backup, which may include a timestamp. */
   readonly object: string;
-  /** The ids of the cluster and the database that were backed up. */
+  /** Identifies the database that was backed up, as `<cluster id>-<group id>`. */
   readonly source: string;
   /** The index of the last log entry included in the backup. */
   readonly index: number;
@@ -15,7 +15,7 @@ export interface BackupRecord {
   readonly time: string;
 }
 
-/** Reads the record of the newest backup; null if the record or the backup is missing. */
+/** Reads the metadata of the newest backup. Returns null if it or the backup itself is missing. */
 export async function readRecord(
   target: Target,
   name: string,

@@ -19,10 +19,10 @@ const GZIP = Buffer.from([0x1f, 0x8b]);
 export async function fetchBackup(
   plan: RestorePlan,
   path: string,
-  ending: AbortSignal,
+  stopping: AbortSignal,
 ): Promise<void> {
   const target = openTarget(plan);
-  const signal = AbortSignal.any([ending, AbortSignal.timeout(plan.timeoutMs)]);
+  const signal = AbortSignal.any([stopping, AbortSignal.timeout(plan.timeoutMs)]);
   try {
     const record = await readRecord(target, plan.name, signal);
     const stored = await target.get(record?.object ?? plan.name, signal);

@@ -18,16 +18,16 @@ import { type BackupRecord, readRecord } from './record.ts';
 import { openTarget, type Target } from './target.ts';
 
 /** How often to check whether this node is the leader and a backup is due. */
-const LOOK_MS = 1000;
+const CHECK_INTERVAL_MS = 1000;
 
 /** Timeout of a request to the cluster. */
-const ANSWER_MS = 30_000;
+const REQUEST_TIMEOUT_MS = 30_000;
 
-/** The initial delay after a failure. It doubles with each further failure. */
+/** The delay before a failed backup is retried. It doubles with each further failure. */
 const PAUSE_MS = 1000;
 const PAUSE_MS_MAX = 300_000;
 
-/** An empty database has one page; the first table adds a second. */
+/** The size of an empty database, which is one page. A database with a table is larger. */
 const EMPTY_BYTES_MAX = 4096;
 
 /** The options of a `BackupSchedule`. */
@@ -42,7 +42,7 @@ export interface ScheduleOptions {
 
 /** The backup state of one database. */
 interface Job {
-  /** The database's status when it was last loaded; null before the first check. */
+  /** The database's status when this node last caught up with its log; null until then. */
   status: DatabaseStatus | null;
   newest: BackupRecord | null;
   failures: number;
@@ -52,8 +52,9 @@ interface Job {
 }
 
 /**
- * Backs up changed databases periodically, one at a time, while this node leads the main database.
- * Each backup is written to a local file first, so that a slow target does not block the database.
+ * Periodically backs up the databases that have changed, one at a time. Only the leader of the main
+ * database does this. Each backup is written to a local file before it is uploaded, so that a slow
+ * upload does not block the database.
  */
 export class BackupSchedule {
   readonly #options: ScheduleOptions;
@@ -71,7 +72,10 @@ export class BackupSchedule {
     return this.#counts;
   }
 
-  /** The `/status` section, using rqlite's names. Only the leader lists databases. */
+  /**
+   * The backup section of `/status`, with rqlite's field names. `databases` is empty unless this
+   * node is the leader.
+   */
   get status(): Readonly<Record<string, unknown>> {
     const { intervalMs, compress } = this.#options.plan;
     const databases = [...this.#jobs].map(([name, { newest, error, dueAt }]) => {
@@ -95,24 +99,24 @@ export class BackupSchedule {
   /** Makes backups until `signal` is aborted. Never rejects. */
   async run(signal: AbortSignal): Promise<void> {
     const { plan, databases, self, file, logger } = this.#options;
-    const lookMs = Math.min(LOOK_MS, plan.intervalMs);
+    const checkIntervalMs = Math.min(CHECK_INTERVAL_MS, plan.intervalMs);
     await rm(file, { force: true });
     while (!signal.aborted) {
       if (databases.main.leader()?.id === self) {
         try {
-          await this.#look(signal);
+          await this.#runDueJobs(signal);
         } catch (error) {
-          logger.warn?.('Cannot look for databases to back up', { reason: messageOf(error) });
+          logger.warn?.('Cannot list the databases to back up', { reason: messageOf(error) });
         }
       } else {
         this.#jobs.clear();
         this.#listAt = 0;
       }
-      await setTimeout(lookMs, undefined, { signal }).catch(() => {});
+      await setTimeout(checkIntervalMs, undefined, { signal }).catch(() => {});
     }
   }
 
-  async #look(signal: AbortSignal): Promise<void> {
+  async #runDueJobs(signal: AbortSignal): Promise<void> {
     if (performance.now() >= this.#listAt) await this.#list();
     for (const [name, job] of this.#jobs) {
       if (performance.now() >= job.dueAt && !signal.aborted) await this.#try(name, job, signal);
@@ -123,7 +127,7 @@ export class BackupSchedule {
     const { plan, databases } = this.#options;
     const wanted = plan.databases ?? ['main'];
     const names = wanted.includes('*')
-      ? (await databases.list(ANSWER_MS)).map(({ name }) => name)
+      ? (await databases.list(REQUEST_TIMEOUT_MS)).map(({ name }) => name)
       : wanted;
     for (const name of this.#jobs.keys()) if (!names.includes(name)) this.#jobs.delete(name);
     for (const name of names) if (!this.#jobs.has(name)) this.#jobs.set(name, newJob());
@@ -150,14 +154,15 @@ export class BackupSchedule {
     job.dueAt = performance.now() + pauseMs;
   }
 
-  /** Stores a backup unless the target's newest backup is up to date. */
+  /** Backs up one database, unless the newest stored backup already contains its last change. */
   async #update(name: string, job: Job, signal: AbortSignal): Promise<void> {
     const { plan, databases } = this.#options;
     const database = await databases.find(name);
     const now = database.status();
-    // Do not wake an idle database unless it has changed.
+    // `caughtUp()` reopens a database that was closed for being idle, so call it only if the
+    // database has changed since the last check.
     if (now.group !== job.status?.group || now.appliedIndex !== job.status.appliedIndex) {
-      await database.caughtUp(ANSWER_MS);
+      await database.caughtUp(REQUEST_TIMEOUT_MS);
       job.status = database.status();
     }
     const { clusterId, group, changedIndex, databaseBytes } = job.status;
@@ -183,15 +188,15 @@ export class BackupSchedule {
     const { vacuum, compress } = plan;
     const { bavail, bsize } = await statfs(path.dirname(file));
     if (bavail * bsize < 2 * database.status().databaseBytes)
-      throw new Error('the disk of this node has too little space for a copy of the database');
+      throw new Error('this node has too little free disk space for a copy of the database');
     const { index, pieces } = await database.backup({
       content: { format: 'binary', vacuum, compress, tables: [] },
       level: 'linearizable',
-      timeoutMs: ANSWER_MS,
+      timeoutMs: REQUEST_TIMEOUT_MS,
     });
     await pipeline(pieces, new LargeFile(file), { signal });
     await this.#target.clean(name, signal).catch((error: unknown) => {
-      logger.info?.('Cannot look for unfinished uploads', { reason: messageOf(error) });
+      logger.info?.('Cannot remove unfinished backup uploads', { reason: messageOf(error) });
     });
     const time = new Date();
     const object = plan.timestamp ? timed(name, time) : name;

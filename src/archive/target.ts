@@ -6,7 +6,7 @@ import type { Location } from './plan.ts';
 
 /** A store of named backup objects. Methods reject with the error of the underlying storage. */
 export interface Target {
-  /** The location, as shown in messages. */
+  /** The bucket URL or the directory path, for use in messages. */
   readonly place: string;
   /** Opens an object; null if it is missing. The caller must read or destroy the stream. */
   get(name: string, signal: AbortSignal): Promise<Readable | null>;
@@ -17,7 +17,7 @@ export interface Target {
   clean(name: string, signal: AbortSignal): Promise<void>;
 }
 
-/** Creates the target for a configured location. */
+/** Creates the backup store for a configured S3 bucket or directory. */
 export function openTarget({ place }: Location): Target {
   return place.type === 's3' ? new BucketTarget(place) : new DirectoryTarget(place);
 }

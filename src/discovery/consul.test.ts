@@ -26,7 +26,7 @@ function open(key: string, fields: object = {}, environment: Environment = {}): 
 
 testStore(open);
 
-test('Consul requests use the configured scope', async () => {
+test('Consul requests use the configured data center, namespace and partition', async () => {
   await open('a b/c', { datacenter: 'north', namespace: 'n', partition: 'p' }).find(signal);
   const request = 'GET /v1/kv/a%20b/c/leader?raw=&consistent=&dc=north&ns=n&partition=p';
   assert.equal(consul.requests.at(-1), request);
@@ -60,9 +60,9 @@ test('a token comes from the configuration or a file, and errors do not show it'
   await assert.rejects(refused.find(signal), {
     code: 'not-ready',
     message:
-      'Cannot read the key a/leader of consul-kv: the server returned 403: ' +
+      'Cannot read the key a/leader in consul-kv: the server returned HTTP status 403 (' +
       'Permission denied: token lacks ' +
-      `permission 'key:read' on "a/leader"`,
+      `permission 'key:read' on "a/leader")`,
   });
   assert.doesNotMatch(JSON.stringify(refused.status()), /hidden/);
 });
@@ -74,7 +74,7 @@ test('a leader stored by rqlite is read, and a malformed value is rejected', asy
   assert.equal(await rqlite.claim(nodeOf('a'), signal), false);
   for (const value of ['', 'null', '[1]', '{"addr":7}', '{"addr":"h"}']) {
     consul.set('wrong/leader', value);
-    await assert.rejects(open('wrong').find(signal), /names no leader; remove it/);
+    await assert.rejects(open('wrong').find(signal), /no valid leader address\. Remove the key/);
   }
 });
 
@@ -84,7 +84,7 @@ test('a request to an unresponsive service times out', async (context) => {
   const { port } = server.address() as AddressInfo;
   context.mock.timers.enable({ apis: ['AbortSignal.timeout' as 'setTimeout'] });
   const failed = assert.rejects(open('a', { address: `127.0.0.1:${port}` }).find(signal), {
-    message: 'Cannot read the key a/leader of consul-kv: no answer in 5 s',
+    message: 'Cannot read the key a/leader in consul-kv: timed out after 5 s',
   });
   await once(server, 'request');
   context.mock.timers.tick(5000);

@@ -15,14 +15,17 @@ interface ConsulOptions {
   readonly tls: TlsOptions;
 }
 
-/** Creates a store for a Consul key from Consul's client settings and environment variables. */
+/**
+ * Creates the store that keeps the leader's address in Consul. Settings that are missing from
+ * `fields` are taken from Consul's standard environment variables.
+ */
 export function consulIn(fields: Fields, key: string, environment: Environment): Store {
   const text = (name: string, variable: string): string =>
     fields.text(name, (environment[variable] ?? '') === '' ? '' : `$${variable}`);
   const scheme = fields.text('scheme', 'http');
   const server = serverUrl(text('address', 'CONSUL_HTTP_ADDR') || '127.0.0.1:8500', scheme);
   if (server === null)
-    throw fields.refusal('address', 'it must be like 10.0.0.1:8500, with the scheme http or https');
+    throw fields.refusal('address', 'it must be an HTTP or HTTPS address such as 10.0.0.1:8500');
   const scope = {
     dc: fields.text('datacenter', ''),
     ns: text('namespace', 'CONSUL_NAMESPACE'),
@@ -49,7 +52,7 @@ class ConsulStore implements Store {
     this.#options = options;
   }
 
-  /** Reads in `consistent` mode, in which Consul's leader first confirms its leadership. */
+  /** Reads the key in Consul's `consistent` mode, which never returns a stale value. */
   read(signal: AbortSignal): Promise<string | null> {
     return this.#send({ method: 'GET', query: { raw: '', consistent: '' }, body: '' }, signal);
   }

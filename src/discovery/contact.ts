@@ -5,7 +5,7 @@ export class Contact {
   #at: Date | null = null;
   #error = '';
 
-  /** Uses rqlite's field names and, like rqlite, omits empty fields. */
+  /** The fields for `/status`. They have rqlite's names and, as in rqlite, are omitted if empty. */
   get status(): Readonly<Record<string, unknown>> {
     return {
       ...(this.#at === null ? {} : { last_contact: this.#at.toISOString() }),
@@ -14,15 +14,16 @@ export class Contact {
   }
 
   /**
-   * Calls `ask`, records the outcome and returns the result.
+   * Runs `request` and returns its result. Records the time if it succeeds, or else the error.
    *
-   * @param task the text after `Cannot ` in the error message
-   * @throws {QuorliteError} `not-ready` when `ask` fails; the reason of `signal` once it is aborted
+   * @param task what the request does, such as `look up db.example`; used in the error message
+   * @throws {QuorliteError} `not-ready` if the request fails
+   * @throws `signal.reason` if the signal is aborted
    */
-  async make<T>(task: string, ask: () => Promise<T>, signal: AbortSignal): Promise<T> {
+  async make<T>(task: string, request: () => Promise<T>, signal: AbortSignal): Promise<T> {
     signal.throwIfAborted();
     try {
-      const answer = await ask();
+      const answer = await request();
       this.#at = new Date();
       this.#error = '';
       return answer;

@@ -10,7 +10,7 @@ export type DiscoveryMode = (typeof DISCOVERY_MODES)[number];
 export interface DiscoveredNode {
   readonly id: NodeId;
   readonly incarnation: Incarnation;
-  /** Where other nodes connect. */
+  /** The address at which other nodes connect to this node. */
   readonly peerAddress: Address;
   /** The URL for clients, `http://host:port`; empty if the node has none. */
   readonly clientUrl: string;
@@ -23,14 +23,17 @@ export interface Found {
    * of all nodes, running or not. A key-value store returns only the last leader.
    */
   readonly addresses: readonly Address[];
-  /** Whether one of `addresses` is this node's. It may differ from the advertised host name. */
+  /**
+   * Whether one of `addresses` belongs to this node. Callers cannot tell by comparing strings,
+   * because the node may advertise a host name while DNS returns IP addresses.
+   */
   readonly hasSelf: boolean;
 }
 
 /**
  * Finds the other nodes of a cluster through an external service. Every request has a timeout. If
  * the service is unavailable, methods throw a `QuorliteError` and can be retried. Once `signal` is
- * aborted, they throw its reason.
+ * aborted, they throw `signal.reason`.
  */
 export interface Discovery {
   readonly mode: DiscoveryMode;
@@ -42,10 +45,10 @@ export interface Discovery {
   find(signal: AbortSignal): Promise<Found>;
 
   /**
-   * Tries to become the single node that creates the cluster. Call it only if the data directory
-   * belongs to no cluster. Returns true for exactly one node, including on repeated calls and after
-   * a restart. Other nodes get false and must use `find`. With DNS it always returns false, and the
-   * nodes must agree among themselves.
+   * Tries to become the one node that creates the cluster. Call it only if this node does not
+   * belong to a cluster yet. Exactly one node gets true, even on repeated calls and after a
+   * restart. The other nodes get false and must use `find`. With DNS or gossip, every node gets
+   * false, and the nodes must agree among themselves on which one creates the cluster.
    *
    * @throws {QuorliteError} `wrong-incarnation` if this node was the last leader and has since lost
    * its data. Either another node will become leader, or an operator must remove the cluster's key.
@@ -53,9 +56,9 @@ export interface Discovery {
   claim(self: DiscoveredNode, signal: AbortSignal): Promise<boolean>;
 
   /**
-   * Records the leader in the key-value store for nodes that join later, unless it is already
-   * recorded. `keepReporting` repeats this call, because a delayed write of an earlier leader may
-   * overwrite the value. Does nothing with DNS.
+   * Writes the leader's address to the key-value store, so that new nodes can find the cluster. The
+   * leader must call this periodically, because a delayed write of an earlier leader may overwrite
+   * the address. Does nothing with DNS or gossip.
    */
   report(leader: DiscoveredNode, signal: AbortSignal): Promise<void>;
 

@@ -33,7 +33,7 @@ test('find() prefers the hosts in the environment variable, as rqlite does', asy
   });
   assert.throws(() => open('dns', {}, variable('a:1,b')), {
     code: 'configuration',
-    message: 'Cannot use RQLITE_DISCO_DNS_HOSTS=a:1,b: b is not host:port',
+    message: 'Cannot use RQLITE_DISCO_DNS_HOSTS=a:1,b: b is not of the form host:port',
   });
 });
 
@@ -50,11 +50,11 @@ test('find() runs only one lookup while the server is unresponsive', async (cont
   const left = assert.rejects(discovery.find(leaving.signal), reason);
   leaving.abort(reason);
   await left;
-  // Node's type declarations do not include this API yet.
+  // The cast is needed because Node's type declarations do not list this mockable API yet.
   context.mock.timers.enable({ apis: ['AbortSignal.timeout' as 'setTimeout'] });
   const late = assert.rejects(discovery.find(signal), {
     code: 'not-ready',
-    message: 'Cannot look up a: no answer in 10 s',
+    message: 'Cannot look up a: timed out after 10 s',
   });
   context.mock.timers.tick(10_000);
   await late;

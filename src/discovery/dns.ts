@@ -9,13 +9,13 @@ import { addressesOf, addressesOfServices } from './look-up.ts';
 import { within } from './within.ts';
 
 /** The lookup timeout. By default the system resolver tries two servers for 5 s each. */
-const WAIT_MS = 10_000;
+const LOOKUP_TIMEOUT_MS = 10_000;
 
 /** An environment variable that overrides the DNS result, as used in rqlite's tests. */
 const HOSTS_VARIABLE = 'RQLITE_DISCO_DNS_HOSTS';
 
 /** A DNS name whose records list the nodes. */
-export interface Place {
+export interface DnsSource {
   readonly mode: 'dns' | 'dns-srv';
   /** The peer address of this node. */
   readonly self: Address;
@@ -31,7 +31,10 @@ interface Settings {
   readonly environment: Environment;
 }
 
-/** Creates a discovery that resolves one host name. All nodes use the same port. */
+/**
+ * Creates a discovery that resolves one host name to the IP addresses of all nodes. The nodes must
+ * all use the same port.
+ */
 export function hostsIn(fields: Fields, { key, self, environment }: Settings): Discovery {
   const host = fields.text('name', key);
   const port = fields.port('port', parseAddress(self)?.port ?? 0);
@@ -50,37 +53,41 @@ export function servicesIn(fields: Fields, { key, self }: Settings): Discovery {
   return new DnsDiscovery({ mode: 'dns-srv', self, about, look });
 }
 
-/** Parses the addresses in `HOSTS_VARIABLE`; null if it is not set. */
+/** Parses the comma-separated addresses in `RQLITE_DISCO_DNS_HOSTS`; null if it is empty. */
 function hostsOf(variable: string): readonly Address[] | null {
   if (variable === '') return null;
   const hosts = variable.split(',').map((host) => host.trim());
   const wrong = hosts.find((host) => parseAddress(host) === null);
   if (wrong === undefined) return hosts;
-  const text = `Cannot use ${HOSTS_VARIABLE}=${variable}: ${wrong} is not host:port`;
+  const text = `Cannot use ${HOSTS_VARIABLE}=${variable}: ${wrong} is not of the form host:port`;
   throw new QuorliteError('configuration', text);
 }
 
 /**
- * Discovery by DNS. Only one lookup runs at a time, even after its caller has timed out: a stuck
- * lookup occupies a thread of the small pool that file I/O also needs.
+ * Finds nodes through DNS. Only one lookup runs at a time, even after its caller has timed out.
+ * Each stuck lookup occupies a thread of Node's small thread pool, so several could block file I/O.
  */
 export class DnsDiscovery implements Discovery {
-  readonly mode: Place['mode'];
-  readonly #place: Place;
+  readonly mode: DnsSource['mode'];
+  readonly #source: DnsSource;
   readonly #contact = new Contact();
   #running: Promise<Found> | null = null;
   #addresses: readonly Address[] = [];
 
-  constructor(place: Place) {
-    this.mode = place.mode;
-    this.#place = place;
+  constructor(source: DnsSource) {
+    this.mode = source.mode;
+    this.#source = source;
   }
 
   async find(signal: AbortSignal): Promise<Found> {
-    const { about } = this.#place;
+    const { about } = this.#source;
     const task = `look up ${about['dns_name'] ?? about['name']}`;
     const wait = (limited: AbortSignal) => abortable(() => this.#lookOnce(), limited);
-    const found = await this.#contact.make(task, () => within(WAIT_MS, signal, wait), signal);
+    const found = await this.#contact.make(
+      task,
+      () => within(LOOKUP_TIMEOUT_MS, signal, wait),
+      signal,
+    );
     this.#addresses = found.addresses;
     return found;
   }
@@ -94,7 +101,7 @@ export class DnsDiscovery implements Discovery {
   }
 
   status(): Readonly<Record<string, unknown>> {
-    const { mode, about } = this.#place;
+    const { mode, about } = this.#source;
     return { mode, ...about, ...this.#contact.status, last_addresses: this.#addresses };
   }
 
@@ -106,7 +113,7 @@ export class DnsDiscovery implements Discovery {
   }
 
   async #look(): Promise<Found> {
-    const { self, look } = this.#place;
+    const { self, look } = this.#source;
     const addresses = [...new Set(await look())].sort();
     const own = parseAddress(self);
     const isFound = (address: Address): boolean => addresses.includes(address);

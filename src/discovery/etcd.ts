@@ -4,7 +4,10 @@ import { ask, serverUrl, type TlsOptions } from './http.ts';
 import type { Store } from './store.ts';
 import { tlsIn } from './tls.ts';
 
-/** Connection settings of etcd's Go client. They are ignored: we keep no connections open. */
+/**
+ * Settings of etcd's Go client that an rqlite configuration may contain. They are accepted but
+ * ignored, because this client opens a new connection for each request.
+ */
 const CONNECTION_FIELDS = [
   'auto-sync-interval',
   'dial-timeout',
@@ -32,13 +35,16 @@ interface Transaction {
   readonly responses?: readonly { readonly response_range?: Range }[];
 }
 
-/** Creates a store for an etcd key from etcd's client settings. */
+/** Creates the store that keeps the leader's address in etcd, from the settings in `fields`. */
 export function etcdIn(fields: Fields, key: string): Store {
   const scheme = fields.has('tls_config') ? 'https' : 'http';
   const endpoints = (fields.texts('endpoints') ?? ['localhost:2379']).map((text) => {
     const url = serverUrl(text, scheme);
     if (url !== null) return url;
-    throw fields.refusal('endpoints', 'each must be like 10.0.0.1:2379 or https://etcd1:2379');
+    throw fields.refusal(
+      'endpoints',
+      'each must be an address such as 10.0.0.1:2379 or https://etcd1:2379',
+    );
   });
   const username = fields.text('username', '');
   const password = fields.text('password', '');
@@ -77,7 +83,7 @@ class EtcdStore implements Store {
     if (succeeded === true) return value;
     const there = valueIn(responses?.[0]?.response_range ?? {});
     if (there !== null) return there;
-    throw new Error('the response has no value');
+    throw new Error('etcd reported that the key exists, but did not return its value');
   }
 
   async write(value: string, signal: AbortSignal): Promise<void> {
@@ -101,7 +107,10 @@ class EtcdStore implements Store {
     throw new Error(reasons.join('; '));
   }
 
-  /** Fetches a new token for each request: tokens expire in minutes, and requests are rare. */
+  /**
+   * Logs in to etcd and returns the `Authorization` header for one request. The token is not
+   * cached, because tokens expire within minutes and requests are rare.
+   */
   async #authorization(endpoint: URL, signal: AbortSignal): Promise<Record<string, string>> {
     const { username: name, password } = this.#options;
     if (name === '') return {};
@@ -125,7 +134,7 @@ class EtcdStore implements Store {
     const body = JSON.stringify(call.body);
     const text = await ask({ url, method: 'POST', headers, body, tls }, signal);
     if (text !== null) return JSON.parse(text);
-    throw new Error('the server has no /v3 API over HTTP: etcd 3.4 or later is needed');
+    throw new Error('the server has no /v3 API over HTTP (etcd 3.4 or later is required)');
   }
 }
 

@@ -8,7 +8,7 @@ nameserver 10.96.0.10
 options ndots:5
 `;
 
-test('fullNames() tries the domains of a pod first', () => {
+test('fullNames() tries the search domains of a Kubernetes pod first', () => {
   assert.deepEqual(fullNames('_db._tcp.quorlite', POD), [
     '_db._tcp.quorlite.shop.svc.cluster.local',
     '_db._tcp.quorlite.svc.cluster.local',
@@ -16,7 +16,7 @@ test('fullNames() tries the domains of a pod first', () => {
   ]);
 });
 
-test('fullNames() tries a name with dots as it is, where nothing else is configured', () => {
+test('fullNames() tries a name with dots before the search domains by default', () => {
   assert.deepEqual(fullNames('a.b', 'domain c\n'), ['a.b', 'a.b.c']);
   assert.deepEqual(fullNames('a', 'search c .\n'), ['a.c', 'a']);
   assert.deepEqual(fullNames('a.b', ''), ['a.b']);

@@ -1,7 +1,7 @@
 /**
- * Expands `name` to fully qualified names, in the order to try them. `configuration` is the content
- * of resolv.conf(5). Node resolves SRV records only for full names, but short names are common in
- * Kubernetes.
+ * Expands `name` with the search domains in `configuration`, the content of resolv.conf(5). Returns
+ * the names in the order to try them. Node does not apply search domains to SRV queries, but
+ * Kubernetes users commonly rely on them.
  */
 export function fullNames(name: string, configuration: string): readonly string[] {
   if (name.endsWith('.')) return [name];

@@ -12,14 +12,15 @@ import type { Discovery, Found } from './discovery.ts';
 const VERSION = 1;
 const MAC_BYTES = 32;
 
-/** Each round, a node sends its list of nodes to one seed and to some random nodes. */
+/** The interval at which a node sends its list of known nodes to other nodes. */
 const ROUND_MS = 500;
+/** How many random nodes receive the list each time, in addition to one seed address. */
 const FANOUT = 2;
 
 /** A node is forgotten when no other node has heard from it for this long. */
 const SILENCE_MS = 10_000;
 
-/** The list of nodes must fit in one datagram. */
+/** The maximum number of nodes to remember, so that their list fits in one UDP datagram. */
 const NODES_MAX = 100;
 
 /** The gossip settings of a node. */
@@ -35,11 +36,15 @@ type Sightings = readonly (readonly [address: Address, ageMs: number])[];
 /** Creates a gossip discovery that first contacts the addresses in the field `seeds`. */
 export function gossipIn(fields: Fields, { key, self }: Omit<GossipSettings, 'seeds'>): Discovery {
   const seeds = fields.texts('seeds') ?? [];
-  if (!seeds.every(isReachable)) throw fields.refusal('seeds', 'must be a list of host:port');
+  if (!seeds.every(isReachable))
+    throw fields.refusal('seeds', 'it must be a list of host:port addresses');
   return new Gossip({ key, self, seeds });
 }
 
-/** Nodes exchange their lists of known nodes over UDP, using the same port number as for peers. */
+/**
+ * Finds nodes by exchanging lists of known nodes over UDP. A node's UDP port has the same number as
+ * its TCP peer port.
+ */
 class Gossip implements Discovery {
   readonly mode = 'gossip';
   readonly #settings: GossipSettings;
@@ -60,11 +65,11 @@ class Gossip implements Discovery {
     socket.on('error', (error) => {
       this.#failure = listenError('peers', `${address} (UDP)`, error);
     });
-    socket.on('message', (bytes) => this.#hear(decodeGossip(bytes, key)));
+    socket.on('message', (bytes) => this.#merge(decodeGossip(bytes, key)));
     socket.bind(port, host, () => {
-      const timer = setInterval(() => this.#tell(socket, key), ROUND_MS);
+      const timer = setInterval(() => this.#sendRound(socket, key), ROUND_MS);
       socket.once('close', () => clearInterval(timer));
-      this.#tell(socket, key);
+      this.#sendRound(socket, key);
     });
   }
 
@@ -89,7 +94,7 @@ class Gossip implements Discovery {
     return [this.#settings.self, ...this.#heardAt.keys()].sort();
   }
 
-  #hear(sightings: Sightings): void {
+  #merge(sightings: Sightings): void {
     for (const [address, ageMs] of sightings) {
       const known = this.#heardAt.get(address);
       if (
@@ -101,12 +106,13 @@ class Gossip implements Discovery {
     }
   }
 
-  #tell(socket: Socket, key: string): void {
+  #sendRound(socket: Socket, key: string): void {
     const { self, seeds } = this.#settings;
     const now = performance.now();
     for (const [address, at] of this.#heardAt)
       if (now - at > SILENCE_MS) this.#heardAt.delete(address);
-    // Add one round for transit time, so that an entry ages each time it is forwarded.
+    // Add `ROUND_MS` to each age to cover the time in transit. Otherwise nodes could keep the
+    // address of a dead node fresh by passing it back and forth.
     const others = [...this.#heardAt].map(
       ([address, at]) => [address, Math.ceil(now - at) + ROUND_MS] as const,
     );
@@ -119,14 +125,20 @@ class Gossip implements Discovery {
   }
 }
 
-/** Format: HMAC-SHA256 of the rest, u8 version, varint count, then (text address, varint age). */
+/**
+ * Encodes a gossip datagram. It starts with an HMAC-SHA256 of the remaining bytes. Then follow the
+ * version (u8), the number of nodes (varint), and each node's address (text) and age (varint).
+ */
 export function encodeGossip(sightings: Sightings, key: string): Uint8Array {
   const body = new ByteWriter().u8(VERSION).varint(sightings.length);
   for (const [address, ageMs] of sightings) body.text(address).varint(ageMs);
   return Buffer.concat([macOf(body.view(), key), body.view()]);
 }
 
-/** Returns an empty list if the datagram is malformed or has a wrong MAC. Ignores extra bytes. */
+/**
+ * Decodes a gossip datagram, ignoring any trailing bytes. Returns an empty list if the datagram is
+ * malformed or its HMAC is wrong.
+ */
 export function decodeGossip(bytes: Uint8Array, key: string): Sightings {
   const body = bytes.subarray(MAC_BYTES);
   if (body[0] !== VERSION || !timingSafeEqual(macOf(body, key), bytes.subarray(0, MAC_BYTES)))

@@ -8,7 +8,7 @@ import { within } from './within.ts';
 const REQUEST_MS = 5000;
 
 /** Maximum response size. A normal response is one small value or an error. */
-const ANSWER_BYTES_MAX = 1024 * 1024;
+const RESPONSE_BYTES_MAX = 1024 * 1024;
 
 /** How much of an error response is quoted in the error message. */
 const REASON_CHARACTERS_MAX = 200;
@@ -34,7 +34,8 @@ export async function ask(asked: HttpRequest, signal: AbortSignal): Promise<stri
   const { status, text } = await within(REQUEST_MS, signal, (limited) => exchange(asked, limited));
   if (status === 404) return null;
   if (status === 200) return text;
-  throw new Error(`the server returned ${status}: ${text.trim().slice(0, REASON_CHARACTERS_MAX)}`);
+  const reason = text.trim().slice(0, REASON_CHARACTERS_MAX);
+  throw new Error(`the server returned HTTP status ${status} (${reason})`);
 }
 
 /** Parses `host:port`, optionally prefixed with `http://` or `https://`; null if malformed. */
@@ -61,7 +62,7 @@ async function textOf(response: IncomingMessage): Promise<string> {
   let bytes = 0;
   for await (const chunk of response as AsyncIterable<Buffer>) {
     bytes += chunk.length;
-    if (bytes > ANSWER_BYTES_MAX) throw new Error('the response is too large');
+    if (bytes > RESPONSE_BYTES_MAX) throw new Error('the response is too large');
     chunks.push(chunk);
   }
   return Buffer.concat(chunks).toString('utf8');

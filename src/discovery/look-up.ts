@@ -5,7 +5,10 @@ import { formatAddress, type HostPort } from '../base/address.ts';
 import type { Address } from '../base/ids.ts';
 import { fullNames } from './full-names.ts';
 
-/** Error codes for a name or record that does not exist. It may be created later. */
+/**
+ * DNS error codes for a name or record that does not exist. They count as an empty result, because
+ * the records may appear once the nodes have started.
+ */
 const MISSING: readonly unknown[] = ['ENOTFOUND', 'ENODATA'];
 
 /**
@@ -20,10 +23,13 @@ export async function addressesOf({ host, port }: HostPort): Promise<readonly Ad
   );
 }
 
-/** Resolves the hosts in the SRV records of `name`, using the first full name that has records. */
+/**
+ * Returns the addresses of the hosts in the SRV records of `name`. The system's search domains are
+ * tried in order, until one of them has records.
+ */
 export async function addressesOfServices(name: string): Promise<readonly Address[]> {
   const addresses: Address[] = [];
-  // A new resolver picks up the machine's current DNS servers.
+  // Create a resolver for each lookup, because it reads the system's DNS settings only once.
   const resolver = new Resolver();
   for (const fullName of fullNames(name, resolverConfiguration())) {
     const records = await orNone(resolver.resolveSrv(fullName));

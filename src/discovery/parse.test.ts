@@ -31,7 +31,7 @@ test('parseDiscovery() accepts the rqlite configuration, inline or from a file',
   assert.equal(parse({ mode: 'etcd-kv', config: etcd }).status()['key'], '/quorlite/leader');
 });
 
-test('parseDiscovery() without a configuration looks for the name of the cluster', () => {
+test('parseDiscovery() derives the default DNS name or store key from the cluster key', () => {
   const { name, port } = parse({ key: 'shop' }).status();
   assert.deepEqual({ name, port }, { name: 'shop', port: 4002 });
   assert.equal(parse({ mode: 'dns-srv' }).status()['dns_name'], '_quorlite._tcp.quorlite');
@@ -46,12 +46,12 @@ test('parseDiscovery() says which field is wrong, and what it must be', () => {
     ['dns', { host: 'a' }, 'host: there is no such field; valid fields are name, port'],
     ['dns', { port: 70_000 }, 'port: it must be a number from 1 to 65535'],
     ['dns-srv', { port: 1 }, 'port: there is no such field; valid fields are name, service'],
-    ['etcd-kv', { endpoints: ['http://a:1/b'] }, 'endpoints: each must be like 10.0.0.1:2379 or'],
-    ['etcd-kv', { endpoints: ['http://u:secret@a:1'] }, 'endpoints: each must be like'],
+    ['etcd-kv', { endpoints: ['http://a:1/b'] }, 'endpoints: each must be an address such as'],
+    ['etcd-kv', { endpoints: ['http://u:secret@a:1'] }, 'endpoints: each must be an address'],
     ['etcd-kv', tls({ cert_file: file }), 'tls_config: it needs both cert_file and key_file'],
     ['etcd-kv', tls({ ca_file: `${FOLDER}/no` }), 'tls_config.ca_file: ENOENT'],
     ['etcd-kv', tls({ cert_file: file, key_file: file }), 'tls_config: a certificate or key is'],
-    ['consul-kv', { scheme: 'ftp' }, 'address: it must be like 10.0.0.1:8500, with the scheme'],
+    ['consul-kv', { scheme: 'ftp' }, 'address: it must be an HTTP or HTTPS address'],
     ['consul-kv', { basic_auth: { user: 'a' } }, 'basic_auth.user: there is no such field'],
     ['consul-kv', { token_file: `${FOLDER}/no` }, 'token_file: ENOENT'],
   ];
@@ -59,14 +59,13 @@ test('parseDiscovery() says which field is wrong, and what it must be', () => {
     assert.throws(
       () => parse({ mode, config: JSON.stringify(fields) }),
       ({ message }: Error) =>
-        message.startsWith(
-          `Cannot use the configuration of discovery because of field ${reason}`,
-        ) && !message.includes('secret'),
+        message.startsWith(`Cannot use the discovery configuration because of field ${reason}`) &&
+        !message.includes('secret'),
       reason,
     );
   }
   assert.throws(() => parse({}, 'a:0'), /port: it must be a number from 1/);
   for (const key of ['', '/a', 'a//b', 'a/..'])
-    assert.throws(() => parse({ key }), /it must be like quorlite or shop\/quorlite/);
+    assert.throws(() => parse({ key }), /it must be a name such as quorlite or shop\/quorlite/);
   assert.throws(() => parse({ config: `${FOLDER}/no` }), /^QuorliteError: Cannot use .*ENOENT/);
 });

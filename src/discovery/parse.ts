@@ -21,7 +21,7 @@ export interface DiscoveryOptions {
 
 /** The address and environment of the node that runs the discovery. */
 export interface DiscoverySurroundings {
-  /** The peer address of this node. Its port is the default for nodes found by DNS. */
+  /** This node's peer address. By default, nodes found by DNS are assumed to use the same port. */
   readonly self: Address;
   readonly environment: Environment;
 }
@@ -36,7 +36,7 @@ export function parseDiscovery(
   surroundings: DiscoverySurroundings,
 ): Discovery {
   if (key.split('/').some((part) => /^\.{0,2}$/.test(part))) {
-    const reason = 'it must be like quorlite or shop/quorlite';
+    const reason = 'it must be a name such as quorlite or shop/quorlite';
     throw new QuorliteError('configuration', `Cannot use the key ${key} for discovery: ${reason}`);
   }
   const fields = readFields(config ?? '{}', surroundings.environment);
@@ -47,7 +47,7 @@ export function parseDiscovery(
 
 function readFields(config: string, environment: Environment): Fields {
   if (config.trimStart().startsWith('{'))
-    return Fields.parse(() => config, 'the configuration of discovery', environment);
+    return Fields.parse(() => config, 'the discovery configuration', environment);
   return Fields.parse(() => readFileSync(config, 'utf8'), config, environment);
 }
 

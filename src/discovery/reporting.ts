@@ -5,10 +5,10 @@ import type { Logger } from '../base/logger.ts';
 import type { DiscoveredNode, Discovery } from './discovery.ts';
 
 /** How often to check whether this node is the leader. */
-const LOOK_MS = 1000;
+const CHECK_INTERVAL_MS = 1000;
 
-/** A leader reports itself at the first check, and then once per this many checks. */
-const LOOKS_PER_REPORT = 10;
+/** A new leader registers itself at once, and again after this many leadership checks. */
+const CHECKS_PER_REPORT = 10;
 
 /** The options of `keepReporting`. */
 export interface ReportingOptions {
@@ -18,24 +18,28 @@ export interface ReportingOptions {
   readonly logger: Logger;
 }
 
-/** Reports this node whenever it is the leader, until `signal` is aborted. Never rejects. */
+/**
+ * Periodically registers this node with the discovery service while it is the leader. Runs until
+ * `signal` is aborted, and never rejects.
+ */
 export async function keepReporting(options: ReportingOptions, signal: AbortSignal): Promise<void> {
   const { discovery, leader, logger } = options;
-  let looks = 0;
+  let checks = 0;
   while (!signal.aborted) {
     const node = leader();
     if (node === null) {
-      looks = 0;
-    } else if (looks++ % LOOKS_PER_REPORT === 0) {
+      checks = 0;
+    } else if (checks++ % CHECKS_PER_REPORT === 0) {
       try {
         await discovery.report(node, signal);
       } catch (error) {
-        // Retry at the next check.
-        looks = 0;
+        // Reset the counter, so that the next iteration retries the report.
+        checks = 0;
         const reason = messageOf(error);
-        if (!signal.aborted) logger.warn?.('Cannot report the leader to discovery', { reason });
+        if (!signal.aborted)
+          logger.warn?.('Cannot report the leader to the discovery service', { reason });
       }
     }
-    await timers.setTimeout(LOOK_MS, undefined, { signal }).catch(() => {});
+    await timers.setTimeout(CHECK_INTERVAL_MS, undefined, { signal }).catch(() => {});
   }
 }

@@ -17,7 +17,7 @@ export const SELF: Address = nodeOf('a').peerAddress;
 
 /** Tests that every key-value store must pass. `open` creates a discovery for a cluster key. */
 export function testStore(open: (key: string) => Discovery): void {
-  test('find() knows no nodes before there is a cluster', async () => {
+  test('find() returns no addresses before a cluster exists', async () => {
     assert.deepEqual(await open('none').find(signal), { addresses: [], hasSelf: false });
   });
 
@@ -32,7 +32,7 @@ export function testStore(open: (key: string) => Discovery): void {
     assert.deepEqual(addresses, [founder?.peerAddress]);
   });
 
-  test('claim() refuses a founder that has lost its data, until another one leads', async () => {
+  test('claim() throws for a leader that lost its data, until another node leads', async () => {
     const discovery = open('lost/data');
     assert.equal(await discovery.claim(nodeOf('a'), signal), true);
     const replaced = nodeOf('a', 'a-2');
@@ -57,7 +57,7 @@ export function testStore(open: (key: string) => Discovery): void {
     assert.equal(await discovery.claim(nodeOf('c'), signal), false);
   });
 
-  test('status() returns the fields of rqlite and the leader', async () => {
+  test('status() returns the leader and the rqlite status fields', async () => {
     const discovery = open('shown');
     const { mode } = discovery;
     assert.equal(discovery.status()['last_contact'], undefined);

@@ -15,7 +15,10 @@ export interface Store {
   write(value: string, signal: AbortSignal): Promise<void>;
 }
 
-/** The stored value: rqlite's fields, plus the incarnation of the node's data directory. */
+/**
+ * The JSON value that describes the leader. It has rqlite's fields, plus `incarnation`, a random id
+ * of the node's data directory.
+ */
 interface Leader {
   readonly id: string;
   readonly api_addr: string;
@@ -24,8 +27,9 @@ interface Leader {
 }
 
 /**
- * Discovery through a key that holds the last leader. The node that creates the key creates the
- * cluster. Only an operator ever removes the key, which prevents a second cluster.
+ * Finds the cluster through a key in etcd or Consul that holds the most recent leader. Only the
+ * node that creates the key may create the cluster. Nodes never remove the key, so they cannot
+ * create a second cluster by accident.
  */
 export class StoreDiscovery implements Discovery {
   readonly mode: Store['mode'];
@@ -59,9 +63,9 @@ export class StoreDiscovery implements Discovery {
     if (id !== self.id && addr !== self.peerAddress) return false;
     throw new QuorliteError(
       'wrong-incarnation',
-      `Cannot create or join a cluster: the last leader in ${this.#name} is this node (${id}, ` +
-        `${addr}), which has since lost its data. If other nodes are running, one of ` +
-        'them will become leader and update the key; if the cluster is gone, remove the key',
+      `Cannot create or join a cluster: ${this.#name} names this node (${id}, ${addr}) as the ` +
+        'last leader, but this node has since lost its data. If other nodes are running, one of ' +
+        'them will become leader and update the key. If the cluster is gone, remove the key',
     );
   }
 
@@ -80,7 +84,7 @@ export class StoreDiscovery implements Discovery {
   }
 
   get #name(): string {
-    return `the key ${this.#store.key} of ${this.mode}`;
+    return `the key ${this.#store.key} in ${this.mode}`;
   }
 
   #use<T>(verb: string, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
@@ -93,7 +97,7 @@ function encode({ id, incarnation, peerAddress, clientUrl }: DiscoveredNode): st
   return JSON.stringify(leader);
 }
 
-/** Parses a stored value. rqlite omits empty fields and writes no incarnation. */
+/** Parses a stored value. Fields may be missing, because rqlite may have written it. */
 function decode(value: string): Leader {
   let fields: Partial<Leader> | null = null;
   try {
@@ -104,5 +108,7 @@ function decode(value: string): Leader {
   const { id = '', api_addr = '', addr = '', incarnation = '' } = fields ?? {};
   if (typeof addr === 'string' && parseAddress(addr) !== null)
     return { id, api_addr, addr, incarnation };
-  throw new Error('its value names no leader; remove it, or use another key');
+  throw new Error(
+    'the stored value has no valid leader address. Remove the key, or use another key',
+  );
 }

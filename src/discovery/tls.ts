@@ -32,7 +32,10 @@ export function tlsIn(fields: Fields, isNeeded: boolean): TlsOptions {
   }
 }
 
-/** Returns Node's bundled CA certificates plus the system's, which Go programs trust. */
+/**
+ * Returns Node's bundled CA certificates and those of the operating system. rqlite trusts the
+ * system's certificates, so a configuration written for it may rely on them.
+ */
 function knownAuthorities(): string[] {
   return [...new Set([...getCACertificates('bundled'), ...getCACertificates('system')])];
 }

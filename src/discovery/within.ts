@@ -1,4 +1,7 @@
-/** Runs `work` with a signal that also aborts after `limitMs`, which causes a timeout error. */
+/**
+ * Runs `work` with a time limit. The signal passed to `work` is aborted when `signal` is, or after
+ * `limitMs`. If `work` fails after the limit, its error is replaced with a timeout error.
+ */
 export async function within<T>(
   limitMs: number,
   signal: AbortSignal,
@@ -8,6 +11,6 @@ export async function within<T>(
   try {
     return await work(AbortSignal.any([signal, timeout]));
   } catch (error) {
-    throw timeout.aborted ? new Error(`no answer in ${limitMs / 1000} s`) : error;
+    throw timeout.aborted ? new Error(`timed out after ${limitMs / 1000} s`) : error;
   }
 }

@@ -32,10 +32,10 @@ import { TunnelStream } from './tunnel.ts';
 /** Receives a connection after its handshake. Must set `connection.owner` before returning. */
 export type OnAccepted = (connection: Connection, identity: Identity) => void;
 
-/** Receives a socket that starts with the cleartext HTTP/2 preface, which is still unread. */
+/** Takes over a socket whose client uses HTTP/2 without TLS. No bytes have been consumed yet. */
 export type OnHttp2 = (socket: Socket) => void;
 
-/** The beginning of a client's connection preface (RFC 9113, section 3.4). */
+/** The first bytes that every HTTP/2 client sends (RFC 9113, section 3.4). */
 const HTTP2_START = Buffer.from('PRI ');
 
 /** Maximum number of hosts whose last TLS error is remembered, to avoid repeated warnings. */
@@ -76,7 +76,7 @@ export class Acceptor {
       this.#server.listen({ ...target, exclusive: true }, () => {
         this.#server.off('error', onError);
         this.#server.on('error', (error) => {
-          this.#context.logger.error?.('accepting peers failed', { error: error.message });
+          this.#context.logger.error?.('Cannot accept a peer connection', { error: error.message });
         });
         const bound = this.#server.address();
         const port = bound !== null && typeof bound === 'object' ? bound.port : target.port;
@@ -105,7 +105,7 @@ export class Acceptor {
     };
     const onReadable = (): void => {
       const start = socket.read(HTTP2_START.length) as Buffer | null;
-      // Fewer bytes are returned only at the end of the stream.
+      // Wait for more data. A short read means that the client has closed the connection.
       if (start?.length !== HTTP2_START.length) return;
       release();
       socket.unshift(start);
@@ -131,7 +131,10 @@ export class Acceptor {
     });
   }
 
-  /** Closes the oldest pending handshake. Real nodes finish theirs within milliseconds. */
+  /**
+   * Closes the oldest unfinished handshake to make room for a new one. It is unlikely to belong to
+   * a cluster node, because nodes complete their handshake within milliseconds.
+   */
   #abortOldest(): void {
     const [socket] = this.#securing;
     const [handshake] = this.#handshakes;
@@ -169,7 +172,7 @@ export class Acceptor {
   }
 }
 
-/** The handshake of an accepted socket, until the peer is authenticated or the socket closes. */
+/** Runs the handshake on an accepted socket, until the peer is admitted or the socket closes. */
 class IncomingHandshake implements ConnectionOwner {
   readonly #context: PeerContext;
   readonly #connection: Connection;
@@ -181,7 +184,7 @@ class IncomingHandshake implements ConnectionOwner {
   #transcript: Transcript | null = null;
   /** The payload of the peer's hello frame. */
   #hello: Uint8Array = NO_BYTES;
-  /** The peer's identity. Set when the welcome frame is sent, before the peer confirms. */
+  /** The peer's identity; null until this node has accepted the peer's hello frame. */
   #identity: Identity | null = null;
   /** Whether the peer's hello frame was signed with the correct cluster secret. */
   #hasSecret = false;
@@ -279,13 +282,17 @@ class IncomingHandshake implements ConnectionOwner {
 
   #refuse(refusal: Refusal): void {
     if (this.#transcript === null) return;
-    // Do not sign a refusal for an unauthenticated client: it could brute-force the secret offline.
+    // If the client has not proved that it knows the cluster secret, sign with a random key. A real
+    // signature would let the client test guesses of the secret offline.
     const isHidden = this.#context.secret !== null && !this.#hasSecret;
     const secret = isHidden ? hexadecimal(this.#context.random, 32) : this.#context.secret;
     this.#closeWith(encodeRefusal(refusal, this.#hello, this.#transcript, secret), refusal.reason);
   }
 
-  /** Sends final bytes and closes. The handshake limit and timeout apply until it is closed. */
+  /**
+   * Sends `finalBytes` and closes the socket. Until the socket has closed, it still counts as an
+   * unfinished handshake, and the handshake timeout still applies.
+   */
   #closeWith(finalBytes: Uint8Array, reason: string): void {
     this.#context.logger.debug?.('peer rejected', { remote: this.#remote, reason });
     this.#connection.closeAfter(finalBytes, () => this.#done());

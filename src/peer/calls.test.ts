@@ -84,7 +84,7 @@ describe('Calls', () => {
     assert.deepEqual(await pair.a.ask('b'), { ok: true, body: Uint8Array.of(9) });
   });
 
-  test('a topic has a handler for each group', async () => {
+  test('each group has its own handler for a topic', async () => {
     await using pair = await new Pair().start();
     const groups = [0, 3, 0xffffffff];
     for (const group of groups) {
@@ -165,7 +165,7 @@ describe('Calls', () => {
     const notes = pair.b.node.packets.flatMap(({ packet }) =>
       packet.kind === 'note' ? [[packet.topic, Buffer.from(packet.body).toString('hex')]] : [],
     );
-    // Golden bytes: nodes of other versions must be able to decode these cancellations.
+    // These bytes must not change, because nodes of other versions have to decode them.
     assert.deepEqual(notes, [
       [6, 'd9aefa8796d326'],
       [32774, 'daaefa8796d326'],
@@ -225,7 +225,7 @@ describe('Calls', () => {
     assert.equal(failure(await pair.a.ask('c')), 'not-connected');
   });
 
-  test('unanswered calls to a peer are bounded', async () => {
+  test('the number of unanswered calls to a peer is limited', async () => {
     await using pair = await new Pair().start();
     const waiting: Answer[] = [];
     pair.b.calls.handle(3, 1, (_from, _body, answer) => {

@@ -21,9 +21,9 @@ export type CallResult =
 
 /** Why a call failed. This also determines whether the peer may have executed it. */
 export type CallFailure =
-  /** The request was not sent, so the peer did not execute it. */
+  /** The request was not sent, because the peer is not connected or its send queue is full. */
   | 'not-connected'
-  /** Too many calls are unanswered, or the queue to the peer is full: nothing was done. */
+  /** The request was not sent, because too many calls to this peer are awaiting a response. */
   | 'overloaded'
   /** The peer returned an error. `message` has the form `code: text`. */
   | 'refused'
@@ -38,14 +38,15 @@ export type CallFailure =
 export type Answer = (error: string | null, body: Uint8Array) => void;
 
 /**
- * Handles the calls of one topic, responding immediately or later. It may return a cancel function,
- * which is called if the caller cancels the call or disconnects.
+ * Handles the calls of one topic (request type). It may respond immediately or later. If it returns
+ * a function, that function is called when the calling node cancels the call or disconnects.
  */
 export type CallHandler = (from: NodeId, body: Uint8Array, answer: Answer) => (() => void) | void;
 
 /**
- * The topic, per channel, of the one-way packet that cancels a call. Its body is the call id. It
- * uses the call's channel, so it cannot overtake the call. Older nodes ignore unknown topics.
+ * The topic (message type) of a cancellation packet, for each channel. The packet's body is the id
+ * of the call to cancel. It is sent on the same channel as the call, so that it cannot arrive
+ * before the call. Older nodes do not know these topics and ignore the packet.
  */
 const CANCEL_TOPICS: Readonly<Record<Channel, number>> = {
   control: 6,
@@ -56,7 +57,7 @@ const CANCEL_TOPICS: Readonly<Record<Channel, number>> = {
 export interface CallsOptions {
   readonly transport: Pick<Transport, 'send' | 'flush'>;
   readonly clock: Clock;
-  /** Picks the first call id, so that ids are not reused after a restart. */
+  /** Picks a random first call id, so that a restarted node is unlikely to reuse ids. */
   readonly random: Random;
   /** Maximum number of unanswered calls per peer. Default: 1,024. */
   readonly outstandingMax?: number;
@@ -83,10 +84,13 @@ export class Calls {
   readonly #handlers = new Map<GroupId, Map<number, CallHandler>>();
   readonly #outstanding = new Map<number, Outstanding>();
   readonly #countOf = new Map<NodeId, number>();
-  /** Disconnect count per peer. A response is dropped if the count changed since the request. */
+  /**
+   * How often each peer has disconnected. If the count changes while a request from that peer is
+   * being handled, the peer no longer waits for the response, so it is not sent.
+   */
   readonly #generations = new Map<NodeId, number>();
   /** Cancel functions of unanswered incoming calls, keyed by caller and call id. */
-  readonly #endings = new Map<NodeId, Map<number, () => void>>();
+  readonly #cancellers = new Map<NodeId, Map<number, () => void>>();
   /** Peers that disconnected and have not been sent a call since. */
   readonly #lost = new Set<NodeId>();
   #renewals = 0;
@@ -105,7 +109,7 @@ export class Calls {
     this.#lastId = options.random.uint32() * 65536 + below(options.random, 65536);
   }
 
-  /** How many times a call was the first one sent to a peer after a reconnect. */
+  /** The number of calls that were the first to use a reestablished connection. For monitoring. */
   get renewals(): number {
     return this.#renewals;
   }
@@ -131,7 +135,10 @@ export class Calls {
       return fail('stopping', `Cannot send a request to ${to}: this node is shutting down`);
     const count = this.#countOf.get(to) ?? 0;
     if (count >= this.#outstandingMax) {
-      return fail('overloaded', `Cannot send a request to ${to}: ${count} are already pending`);
+      return fail(
+        'overloaded',
+        `Cannot send a request to ${to}: ${count} requests are already pending`,
+      );
     }
     const callId = ++this.#lastId;
     const packet: Packet = { kind: 'call', callId, group, topic, body };
@@ -142,7 +149,7 @@ export class Calls {
       );
     }
     if (this.#lost.size > 0 && this.#lost.delete(to)) this.#renewals++;
-    // With no other call pending, there is nothing to batch with, so send it without delay.
+    // No other call to this peer is pending, so waiting to batch calls would only add latency.
     if (count === 0) this.#flushSoon();
     const deadlineMs = this.#clock.now() + timeoutMs;
     this.#outstanding.set(callId, { to, channel: channelOf(packet), deadlineMs, done });
@@ -171,29 +178,32 @@ export class Calls {
     if (packet.kind === 'answer') this.#onAnswer(from, packet);
     else if (packet.kind === 'call') this.#onCall(from, packet);
     else if (packet.kind === 'note' && isCancellation(packet.topic)) {
-      this.#endWork(from, new ByteReader(packet.body).varint());
+      this.#cancelHandler(from, new ByteReader(packet.body).varint());
     } else return false;
     return true;
   }
 
-  /** Fails the pending calls to `peer`, whose outcome is unknown, and cancels the calls from it. */
+  /**
+   * Handles a lost connection. Pending calls to `peer` fail, although it may have executed them.
+   * Calls from `peer` that this node is still handling are cancelled.
+   */
   onDisconnected(peer: NodeId): void {
     this.#generations.set(peer, (this.#generations.get(peer) ?? 0) + 1);
     this.#lost.add(peer);
-    const endings = this.#endings.get(peer);
-    this.#endings.delete(peer);
-    for (const endWork of endings?.values() ?? []) endWork();
+    const cancellers = this.#cancellers.get(peer);
+    this.#cancellers.delete(peer);
+    for (const cancel of cancellers?.values() ?? []) cancel();
     this.#endAll(
       (call) => call.to === peer,
       () => ({
         ok: false,
         code: 'disconnected',
-        message: `The connection to ${peer} ended before it answered`,
+        message: `The connection to ${peer} closed before the response arrived`,
       }),
     );
   }
 
-  /** Fails all pending calls. This is deferred, so that callbacks do not reenter the caller. */
+  /** Fails all pending and future calls. Their callbacks run after this method has returned. */
   close(): void {
     this.#closed = true;
     this.#timer?.cancel();
@@ -228,7 +238,7 @@ export class Calls {
     const answer: Answer = (error, answerBody) => {
       assert(!answered, () => `A call of topic ${topic} from ${from} was answered twice`);
       answered = true;
-      this.#endings.get(from)?.delete(callId);
+      this.#cancellers.get(from)?.delete(callId);
       if (this.#closed || this.#generations.get(from) !== generation) return;
       // If the response cannot be queued, the caller will time out.
       this.#transport.send(from, { kind: 'answer', callId, error, body: answerBody });
@@ -243,23 +253,23 @@ export class Calls {
         NO_BYTES,
       );
     } else {
-      const endWork = handler(from, body, answer);
-      if (typeof endWork === 'function' && !answered) this.#keepEnding(from, callId, endWork);
+      const cancel = handler(from, body, answer);
+      if (typeof cancel === 'function' && !answered) this.#keepCanceller(from, callId, cancel);
     }
   }
 
-  #keepEnding(from: NodeId, callId: number, endWork: () => void): void {
-    const endings = this.#endings.get(from) ?? new Map<number, () => void>();
-    endings.set(callId, endWork);
-    this.#endings.set(from, endings);
+  #keepCanceller(from: NodeId, callId: number, cancel: () => void): void {
+    const cancellers = this.#cancellers.get(from) ?? new Map<number, () => void>();
+    cancellers.set(callId, cancel);
+    this.#cancellers.set(from, cancellers);
   }
 
   /** Cancels the handling of a call from the node `from`. */
-  #endWork(from: NodeId, callId: number): void {
-    const endings = this.#endings.get(from);
-    const endWork = endings?.get(callId);
-    endings?.delete(callId);
-    endWork?.();
+  #cancelHandler(from: NodeId, callId: number): void {
+    const cancellers = this.#cancellers.get(from);
+    const cancel = cancellers?.get(callId);
+    cancellers?.delete(callId);
+    cancel?.();
   }
 
   #flushSoon(): void {

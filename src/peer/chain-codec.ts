@@ -2,7 +2,10 @@ import { ByteReader, ByteWriter } from '../base/bytes.ts';
 import type { ChainMessage } from '../chain/message.ts';
 import { type Ends, readEntries, writeEntries } from './message-codec.ts';
 
-/** Format version; other versions are rejected. Append new fields, which older nodes skip. */
+/**
+ * The version of the message format. Messages of another version are rejected. A field that is
+ * added at the end of a message needs no new version, because older nodes ignore trailing bytes.
+ */
 const FORMAT = 1;
 
 /** A message kind is encoded as its index in this list. */

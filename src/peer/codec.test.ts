@@ -72,7 +72,7 @@ describe('packets', () => {
     );
   });
 
-  test('a flipped bit is always noticed', () => {
+  test('a flipped bit is always detected', () => {
     fc.assert(
       fc.property(anyPacket, fc.nat(), (packet, where) => {
         const bytes = encode(packet);
@@ -123,7 +123,7 @@ describe('packets', () => {
     assert.equal(decodePacket(frame, ENDS), 'received a malformed frame of kind 36');
   });
 
-  test('entries of an append are views of the frame', () => {
+  test('decoded log entries share memory with their frame', () => {
     const bytes = encode(...GOLDEN_PACKETS.slice(6, 7));
     const [packet] = decodeAll(bytes);
     assert.ok(typeof packet === 'object' && packet.kind === 'raft');

@@ -12,7 +12,7 @@ export const PACKET_KINDS: Record<Exclude<Packet['kind'], 'raft'>, number> = {
   answer: 18,
 };
 
-/** Packets with a larger body are sent on the bulk channel. */
+/** The largest packet body on the control channel. Larger packets use the bulk channel. */
 export const CONTROL_BODY_BYTES_MAX: number = 16 * 1024;
 
 const ERROR = 1;
@@ -51,8 +51,8 @@ export function encodePacket(writer: ByteWriter, packet: Packet): void {
 }
 
 /**
- * Decodes a frame into a packet, or returns an error message. Entries and bodies are views of the
- * frame's memory.
+ * Decodes a frame into a packet, or returns an error message. The packet's byte arrays share memory
+ * with the frame; they are not copied.
  */
 export function decodePacket(frame: Frame, ends: Ends): Packet | string {
   const reader = new ByteReader(frame.payload);
@@ -63,8 +63,9 @@ export function decodePacket(frame: Frame, ends: Ends): Packet | string {
 }
 
 /**
- * Returns the channel for a packet. All appends use the bulk channel: on the control channel, an
- * empty append could overtake earlier ones, and the follower would reject it as a gap in the log.
+ * Returns the channel for a packet. Raft append messages always use the bulk channel, even if they
+ * are small. On the control channel, an append could overtake earlier ones, and the follower would
+ * reject it because the preceding entries are missing.
  */
 export function channelOf(packet: Packet): Channel {
   if (packet.kind === 'raft') return packet.message.kind === 'append' ? 'bulk' : 'control';
@@ -74,11 +75,11 @@ export function channelOf(packet: Packet): Channel {
 
 /** Returns an upper bound on a packet's encoded payload size, without encoding it. */
 export function payloadBytesMax(packet: Packet): number {
-  // The longest message without entries has seven numbers of at most eight bytes.
   if (packet.kind !== 'raft') {
     const text = packet.kind === 'answer' && packet.error !== null ? packet.error.length * 3 : 0;
     return packet.body.length + text + 24;
   }
+  // Apart from its entries, a Raft message has at most seven numbers of up to eight bytes each.
   if (packet.message.kind !== 'append') return 64;
   let bytes = 64;
   // Per-entry overhead: up to 1 byte for the kind, 8 for the term and 8 for the length.

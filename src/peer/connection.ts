@@ -19,7 +19,10 @@ export interface ConnectionOwner {
   /** Called with the peer's preamble, or with null if its first bytes are not a preamble. */
   onPreamble(connection: Connection, bytes: Uint8Array | null): void;
   onFrame(connection: Connection, frame: Frame): void;
-  /** Called when the connection ends. `isRefusal` means that the peer uses another transport. */
+  /**
+   * Called when the connection ends. `isRefusal` is true if it ended because the peer is configured
+   * with a different transport (TCP, WebSocket or gRPC).
+   */
   onEnd(connection: Connection, reason: string, isRefusal: boolean): void;
 }
 
@@ -34,11 +37,14 @@ export interface ConnectionOptions {
 
 const PING = encodeSignal(CONNECTION_KINDS.ping);
 
-/** A socket between two nodes. Each side sends a preamble, then frames. Closes on any error. */
+/**
+ * One socket between two nodes. Each side first sends a fixed-size preamble, and then a sequence of
+ * frames. Any error closes the connection.
+ */
 export class Connection {
   /** The receiver of this connection's events. It changes when the handshake completes. */
   owner: ConnectionOwner;
-  /** The accepting side sets this from the peer's preamble. */
+  /** The channel that this socket carries. On an incoming socket, the handshake sets it. */
   channel: Channel = 'control';
   readonly outbox: Outbox;
 
@@ -58,7 +64,7 @@ export class Connection {
     this.#frameBytesMax = frameBytesMax;
     this.outbox = new Outbox(socket, outboxBytesMax);
     this.#socket.on('data', (chunk: Buffer) => this.#onData(chunk));
-    // React to whichever event comes first, because queued writes can delay `close`.
+    // Handle `end` and `error` as well as `close`, because unsent data can delay the `close` event.
     this.#socket.on('end', () => this.#end('the other side closed the connection'));
     this.#socket.on('error', (error) =>
       this.#end(connectionProblem(error), error instanceof TunnelRefusal),
@@ -82,7 +88,7 @@ export class Connection {
     this.#reader.allow(this.#frameBytesMax);
   }
 
-  /** Reads nothing until `resume`; what was read already is still delivered. */
+  /** Stops reading from the socket until `resume()`. Data already read is still delivered. */
   pause(): void {
     this.#socket.pause();
   }
@@ -106,7 +112,7 @@ export class Connection {
     this.#socket.destroySoon();
   }
 
-  /** Tells the other side that this one is alive. */
+  /** Sends a keepalive frame, so that the peer does not close the connection as idle. */
   ping(): void {
     this.say(PING);
   }

@@ -19,11 +19,11 @@ export interface PeerContext {
   readonly secret: string | null;
   /** The TLS layer; null if connections are not encrypted. */
   readonly tls: PeerTls | null;
-  /** The tunnel protocol on top of TCP or TLS; null if frames are sent directly on the socket. */
+  /** The protocol that wraps the frames (WebSocket or gRPC); null for plain TCP or TLS. */
   readonly tunnel: Tunnel | null;
   /** A random id that changes each time this node starts. */
   readonly session: string;
-  /** Returns this node's current description, for the handshake. */
+  /** Returns the current id, addresses and role that this node sends in a handshake. */
   hello(): Hello;
   /** Returns null to accept a peer, or the reason for rejecting it. */
   admit(peer: Hello): string | null;
@@ -62,7 +62,7 @@ export function preambleProblem(context: PeerContext, preamble: Preamble): strin
 export function identityProblem(context: PeerContext, { hello, session }: Identity): string | null {
   const own = context.hello();
   if (hello.incarnation === own.incarnation && session !== context.session) {
-    return `another process runs with the data directory of ${own.id} (${own.incarnation})`;
+    return `another process is using the data directory of ${own.id} (${own.incarnation})`;
   }
   if (hello.id === own.id) return `both nodes have the id ${own.id}`;
   return context.admit(hello);

@@ -26,28 +26,31 @@ import {
 import type { Channel } from './transport.ts';
 import { SAME_TRANSPORT, TunnelStream } from './tunnel.ts';
 
-/** The callbacks from a link to its transport. */
+/** The callbacks through which a `Link` (the outgoing sockets to a peer) reaches the transport. */
 export interface LinkEvents {
-  /** Whether another link has already reached node `id`. If so, this link waits. */
+  /** Whether another link is already connected to node `id`. If so, `link` retries later. */
   isTaken(link: Link, id: NodeId): boolean;
-  /** Called when both sockets have completed the handshake. */
+  /** Called when the control socket and the bulk socket have both completed their handshake. */
   onOpen(link: Link, identity: Identity): void;
   /** Called when an open link closes. The link reconnects automatically. */
   onLost(link: Link, reason: string): void;
   onRefused(link: Link, reason: string): void;
 }
 
-/** The destination of a link. */
+/** The address that a `Link` connects to, and the node expected there. */
 export interface LinkTarget {
   readonly address: Address;
   readonly at: HostPort;
   /** The expected node id; null accepts any node. */
   readonly id: NodeId | null;
-  /** True if the link exists only because the peer dialled us. Removed when it disconnects. */
+  /**
+   * True if this node is only connecting back to a peer that dialled it first. Such a link is
+   * removed when the peer disconnects.
+   */
   readonly temporary: boolean;
 }
 
-/** The reconnect backoff: `soon` after a network failure, `slow` after a rejection. */
+/** How quickly to reconnect: `soon` after a network failure, `slow` after a rejected handshake. */
 export type Pace = 'soon' | 'slow';
 
 const CONFIRM = encodeSignal(CONNECTION_KINDS.confirm);
@@ -70,7 +73,7 @@ export class Link implements ConnectionOwner {
   #stopped = false;
   #failures = 0;
   #refusals = 0;
-  /** The last error in the peer's certificate; empty if there was none. */
+  /** The certificate error that was last logged, to avoid repeating it; empty if there is none. */
   #problem = '';
   #timer: Timer | null = null;
   /** True while waiting to reconnect after a network failure. */
@@ -82,7 +85,7 @@ export class Link implements ConnectionOwner {
     this.#events = events;
   }
 
-  /** The peer's id from the handshake or, before that, the expected id. */
+  /** The peer's node id. Until the handshake reveals it, this is the expected id. */
   get id(): NodeId | null {
     return this.#identity?.hello.id ?? this.target.id;
   }
@@ -106,7 +109,10 @@ export class Link implements ConnectionOwner {
     this.#dial('control');
   }
 
-  /** Skips the backoff after a network failure. Called when the peer has just dialled us. */
+  /**
+   * Reconnects now if the link is waiting to retry after a network failure. Called when the peer
+   * has just dialled this node, which shows that it is reachable again.
+   */
   skipBackoff(): void {
     if (this.#inBackoff) this.#redial();
   }
@@ -120,7 +126,7 @@ export class Link implements ConnectionOwner {
   /** Closes the link and reconnects with the given backoff, without emitting an event. */
   restart(pace: Pace): void {
     this.#drop();
-    if (!this.#stopped) this.#again(pace);
+    if (!this.#stopped) this.#scheduleRedial(pace);
   }
 
   onPreamble(connection: Connection, bytes: Uint8Array | null): void {
@@ -224,7 +230,9 @@ export class Link implements ConnectionOwner {
     const preamble = makePreamble(this.#context, channel);
     const transcript = { dialler: preamble, acceptor: new Uint8Array(0) };
     this.#handshake = { channel, transcript, hello: new Uint8Array(0) };
-    this.#wait(limits.connectTimeoutMs, () => this.#failed('connecting timed out', 'soon'));
+    this.#wait(limits.connectTimeoutMs, () =>
+      this.#failed('the connection attempt timed out', 'soon'),
+    );
     const begin = (): void => {
       if (stream !== null) tunnel?.dial(socket, stream, authorityOf(this.target.address));
       connection.say(preamble);
@@ -238,12 +246,15 @@ export class Link implements ConnectionOwner {
       if (connection.ended) return;
       const problem = tls?.problem(secure, at) ?? null;
       if (problem === null) begin();
-      else this.#distrusted(problem);
+      else this.#onInvalidCertificate(problem);
     });
   }
 
-  /** Logs a rejected peer certificate and retries slowly, because an operator must fix it. */
-  #distrusted(problem: string): void {
+  /**
+   * Logs that the peer's certificate is invalid. Retries with a long delay, because the error will
+   * persist until an operator replaces the certificate.
+   */
+  #onInvalidCertificate(problem: string): void {
     const { address, id } = this.target;
     if (this.#problem !== problem) {
       const reason = problem;
@@ -285,14 +296,14 @@ export class Link implements ConnectionOwner {
     this.#bulk = null;
   }
 
-  #again(pace: Pace): void {
+  #scheduleRedial(pace: Pace): void {
     const { limits, random } = this.#context;
     const most = pace === 'soon' ? limits.backoffMsMax : limits.refusedBackoffMsMax;
     const least = pace === 'soon' ? limits.backoffMsMin : limits.refusedBackoffMsMin;
     const times = pace === 'soon' ? this.#failures++ : this.#refusals++;
     const delayMs = Math.min(most, least * 2 ** Math.min(times, 20));
-    // Add jitter, so that nodes that disconnected together do not all reconnect at once.
     this.#inBackoff = pace === 'soon';
+    // Add jitter, so that nodes that disconnected together do not all reconnect at once.
     this.#wait(between(random, Math.ceil(delayMs / 2), Math.ceil(delayMs) + 1), () => {
       this.#redial();
     });
@@ -301,7 +312,7 @@ export class Link implements ConnectionOwner {
   #redial(): void {
     this.#inBackoff = false;
     const { id } = this.target;
-    if (id !== null && this.#events.isTaken(this, id)) this.#again('slow');
+    if (id !== null && this.#events.isTaken(this, id)) this.#scheduleRedial('slow');
     else this.start();
   }
 

@@ -42,7 +42,7 @@ const anyFrame = record<Frame>({
 });
 
 describe('FrameReader', () => {
-  test('reads frames cut at any byte', () => {
+  test('reads frames that are split into two chunks at any offset', () => {
     const frames = [frame(0), frame(5, 1), frame(0, 2), frame(40, 3)];
     const bytes = encode(...frames);
     for (let cut = 0; cut <= bytes.length; cut++) {
@@ -92,7 +92,7 @@ describe('FrameReader', () => {
     );
   });
 
-  test('rejects an oversized frame from its header alone, even if that is split', () => {
+  test('rejects an oversized frame by its header, even if the header arrives in pieces', () => {
     const bytes = encode(frame(FRAME_BYTES_MAX + 1)).subarray(0, FRAME_HEADER_BYTES);
     const message = 'a frame of 4097 bytes is over the limit of 4096';
     assert.deepEqual(read(new FrameReader(FRAME_BYTES_MAX), bytes), [message]);

@@ -6,20 +6,20 @@ import type { GroupId } from '../base/ids.ts';
 /*
  * A frame is a header of 16 bytes and a payload, all integers little endian:
  *
- *   0  crc32    of everything after it, so that one call covers header and payload
- *   4  length   of the payload
+ *   0  crc32    checksum of the rest of the header and the payload
+ *   4  length   size of the payload in bytes
  *   8  kind     the payload type
  *   9  flags    boolean fields of the payload
- *   10 fold     xor of the other header fields; detects a damaged length without the payload
+ *   10 fold     XOR of length, kind, flags and group; reveals a damaged length at once
  *   12 group    the group id, or 0
  *
- * docs/wire.md has the payloads.
+ * docs/wire.md describes the payloads.
  */
 
 /** Size of a frame header. */
 export const FRAME_HEADER_BYTES = 16;
 
-/** Mixed into the header check, so that an all-zero header is invalid. */
+/** XORed into the header checksum, so that a header of only zeros is invalid. */
 const FOLD_SALT = 0x5153;
 
 /** A received frame. Its payload is a view of memory that is never overwritten. */
@@ -57,7 +57,10 @@ export class FrameReader {
   #frameBytesMax: number;
   /** Buffers a partially received header. */
   readonly #head = new Uint8Array(FRAME_HEADER_BYTES);
-  /** Buffers a partially received frame. Never reused, so that payload views stay valid. */
+  /**
+   * Buffers a partially received frame. Each frame gets a new buffer, because receivers may keep
+   * references to the payload.
+   */
   #whole: Uint8Array | null = null;
   #have = 0;
 
@@ -100,7 +103,10 @@ export class FrameReader {
     return null;
   }
 
-  /** Continues a partial frame. Returns the bytes consumed, or -1 if the header is invalid. */
+  /**
+   * Appends bytes from `chunk` to the partially received frame. Returns the number of bytes
+   * consumed, or -1 if the frame's header is invalid.
+   */
   #complete(chunk: Uint8Array): number {
     let at = 0;
     if (this.#whole === null) {

@@ -25,7 +25,7 @@ import {
   type TunnelStream,
 } from './tunnel.ts';
 
-/** Peer connections as bidirectional gRPC streams (docs/wire.md). */
+/** Carries each peer connection in a bidirectional gRPC stream. See docs/wire.md. */
 export const GRPC_TUNNEL: Tunnel = { protocols: ['h2'], dial, accept };
 
 const SERVICE = loadService({ file: 'quorlite/v1/peer.proto', name: 'quorlite.v1.Peer' });
@@ -37,7 +37,7 @@ const UNIMPLEMENTED = '12';
 const PREFIX_BYTES = 5;
 /** Maximum protobuf message size: a field tag, a length and the data. */
 const MESSAGE_BYTES_MAX = 1 + 3 + CHUNK_BYTES_MAX;
-/** The HTTP/2 flow control window. The default allows only 64 KiB per round trip. */
+/** The HTTP/2 flow control window. The default would limit transfers to 64 KiB per round trip. */
 const WINDOW_BYTES = 4 * 1024 * 1024;
 const settings = {
   enablePush: false,
@@ -64,7 +64,7 @@ function accept(socket: Socket, stream: TunnelStream): void {
   watch(session, stream);
   let isTaken = false;
   session.on('stream', (call, headers) => {
-    // A call that is rejected, or reset by the client, must not close the connection.
+    // Ignore errors here, so that a rejected or reset call does not bring down the connection.
     call.on('error', () => undefined);
     if (isTaken || call.closed || call.destroyed) call.close(constants.NGHTTP2_REFUSED_STREAM);
     else if (headers[':path'] === METHOD.path) {
@@ -115,7 +115,9 @@ function deliver(bytes: Buffer, stream: TunnelStream): Buffer {
     const isAllowed = rest[0] === 0 && length <= MESSAGE_BYTES_MAX;
     const end = PREFIX_BYTES + length;
     if (isAllowed && rest.length < end) break;
-    const data = isAllowed ? decode(rest.subarray(PREFIX_BYTES, end)) : 'compressed or too long';
+    const data = isAllowed
+      ? decode(rest.subarray(PREFIX_BYTES, end))
+      : 'it is compressed or too long';
     if (typeof data === 'string') stream.destroy(new Error(`malformed gRPC message: ${data}`));
     else stream.receive(data);
     rest = rest.subarray(end);

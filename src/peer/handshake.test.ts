@@ -126,7 +126,7 @@ describe('the handshake', () => {
       payload[at] = (payload[at] ?? 0) ^ 1;
       refused({ ...hello, payload });
     }
-    // An acceptor that sends our own proof back to us.
+    // Simulate an attacker that returns the dialler's own signed hello frame as its welcome frame.
     const echo = { ...hello, kind: CONNECTION_KINDS.welcome };
     const seen = decodeWelcome(echo, hello.payload, transcript, secret);
     assert.ok(typeof seen === 'string' && seen.includes('does not have'));

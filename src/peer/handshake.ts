@@ -15,20 +15,23 @@ import type { Channel, Hello } from './transport.ts';
  *   A -> D  welcome + proof     or refusal + proof; the proof covers the hello as well
  *   D -> A  confirm             D has verified A; the connection is now open
  *
- * A proof is an HMAC keyed with the cluster secret, and is empty without one. D authenticates
- * first, so A reveals its identity only to a node that knows the secret.
+ * A proof is an HMAC keyed with the cluster secret, or empty if there is no secret.
+ * D authenticates first, so A reveals its identity only to a node that knows the secret.
  */
 
 /** Increase this when a frame changes its meaning. Peers with another version are rejected. */
 export const PROTOCOL_VERSION = 2;
 
-/** Size of a preamble. In every version, its first ten bytes are the magic and the version. */
+/**
+ * Size of the preamble, the first message on a connection. In every protocol version, it starts
+ * with the text `QUORLITE` and a two-byte version number.
+ */
 export const PREAMBLE_BYTES = 32;
 
 /** Maximum frame size during the handshake: enough for names, addresses and an HMAC. */
 export const HANDSHAKE_BYTES_MAX: number = 16 * 1024;
 
-/** Frame kinds for the handshake and keepalives. They do not carry packets. */
+/** The frame kinds that manage the connection itself: handshake steps and keepalive pings. */
 export const CONNECTION_KINDS: Record<
   'hello' | 'welcome' | 'refusal' | 'confirm' | 'ping',
   number
@@ -54,7 +57,7 @@ const SELF = 1;
 export interface Preamble {
   readonly version: number;
   readonly channel: Channel;
-  /** The sender has a cluster secret. */
+  /** Whether the sender is configured with a cluster secret. */
   readonly secret: boolean;
   /** 16 cryptographically random bytes. */
   readonly nonce: Uint8Array;
@@ -92,7 +95,10 @@ export function encodePreamble(preamble: Preamble): Uint8Array {
     .copy();
 }
 
-/** Decodes a preamble; null if malformed. For other versions, only `version` is meaningful. */
+/**
+ * Decodes a preamble, or returns null if it is malformed. If the peer uses a different protocol
+ * version, only the `version` field of the result is meaningful.
+ */
 export function decodePreamble(bytes: Uint8Array): Preamble | null {
   if (bytes.length !== PREAMBLE_BYTES || !startsLikePreamble(bytes)) return null;
   const reader = new ByteReader(bytes, MAGIC.length);
@@ -106,7 +112,7 @@ export function decodePreamble(bytes: Uint8Array): Preamble | null {
   return { version, channel, secret: flags === SECRET, nonce };
 }
 
-/** Whether `bytes`, however few, can be the beginning of a preamble. */
+/** Whether the bytes received so far could be the beginning of a preamble. */
 export function startsLikePreamble(bytes: Uint8Array): boolean {
   const length = Math.min(bytes.length, MAGIC.length);
   return equalBytes(bytes.subarray(0, length), MAGIC.subarray(0, length));
@@ -118,8 +124,8 @@ export function encodeHello(
   transcript: Transcript,
   secret: string | null,
 ): Uint8Array {
-  const said = encodeIdentity(identity);
-  return sign(CONNECTION_KINDS.hello, said, prove(secret, 'dialler', [said], transcript));
+  const content = encodeIdentity(identity);
+  return sign(CONNECTION_KINDS.hello, content, prove(secret, 'dialler', [content], transcript));
 }
 
 /** Verifies a hello frame. Returns the sender's identity or an error message. */
@@ -129,11 +135,11 @@ export function decodeHello(
   secret: string | null,
 ): Identity | string {
   if (frame.kind !== CONNECTION_KINDS.hello) return 'expected a hello frame in the handshake';
-  const { said, proof } = unsign(frame.payload, secret);
-  if (!proves(proof, prove(secret, 'dialler', [said], transcript))) {
+  const { content, proof } = unsign(frame.payload, secret);
+  if (!proves(proof, prove(secret, 'dialler', [content], transcript))) {
     return 'the two nodes have different cluster secrets';
   }
-  return decodeIdentity(said) ?? 'the hello frame of the handshake is malformed';
+  return decodeIdentity(content) ?? 'the hello frame of the handshake is malformed';
 }
 
 /** Encodes and signs the welcome frame with which a node accepts `hello`. */
@@ -143,9 +149,9 @@ export function encodeWelcome(
   transcript: Transcript,
   secret: string | null,
 ): Uint8Array {
-  const said = encodeIdentity(identity);
-  const proof = prove(secret, 'acceptor', [hello.payload, said], transcript);
-  return sign(CONNECTION_KINDS.welcome, said, proof);
+  const content = encodeIdentity(identity);
+  const proof = prove(secret, 'acceptor', [hello.payload, content], transcript);
+  return sign(CONNECTION_KINDS.welcome, content, proof);
 }
 
 /** Verifies the response to our `hello`. Returns the sender's identity or an error message. */
@@ -156,30 +162,35 @@ export function decodeWelcome(
   secret: string | null,
 ): Identity | string {
   if (frame.kind !== CONNECTION_KINDS.welcome) return 'expected a welcome frame in the handshake';
-  const { said, proof } = unsign(frame.payload, secret);
-  if (!proves(proof, prove(secret, 'acceptor', [hello, said], transcript))) {
+  const { content, proof } = unsign(frame.payload, secret);
+  if (!proves(proof, prove(secret, 'acceptor', [hello, content], transcript))) {
     return WRONG_SECRET;
   }
-  return decodeIdentity(said) ?? 'the welcome frame of the handshake is malformed';
+  return decodeIdentity(content) ?? 'the welcome frame of the handshake is malformed';
 }
 
-/** Encodes and signs the frame that rejects a hello. `hello` is that hello's payload. */
+/** Encodes and signs a refusal frame. `hello` is the payload of the rejected hello frame. */
 export function encodeRefusal(
   { reason, self }: Refusal,
   hello: Uint8Array,
   transcript: Transcript,
   secret: string | null,
 ): Uint8Array {
-  const said = new ByteWriter()
+  const content = new ByteWriter()
     .u8(self ? SELF : 0)
     .text(reason)
     .copy();
-  return sign(CONNECTION_KINDS.refusal, said, prove(secret, 'refusal', [hello, said], transcript));
+  return sign(
+    CONNECTION_KINDS.refusal,
+    content,
+    prove(secret, 'refusal', [hello, content], transcript),
+  );
 }
 
 /**
- * Decodes a refusal frame, or returns null if `frame` is not one. Some reasons make a node stop, so
- * a reason without a valid HMAC is marked as coming from a node without the cluster secret.
+ * Decodes a refusal frame, or returns null if `frame` is not one. Certain refusals, such as
+ * `not-member`, make the receiving node stop. If the HMAC is invalid, the reason is prefixed with a
+ * warning, so that a forged refusal cannot have that effect.
  */
 export function decodeRefusal(
   frame: Frame,
@@ -188,11 +199,11 @@ export function decodeRefusal(
   secret: string | null,
 ): Refusal | null {
   if (frame.kind !== CONNECTION_KINDS.refusal) return null;
-  const { said, proof } = unsign(frame.payload, secret);
-  const reader = new ByteReader(said);
+  const { content, proof } = unsign(frame.payload, secret);
+  const reader = new ByteReader(content);
   const flags = reader.u8();
   const reason = reader.text();
-  if (!proves(proof, prove(secret, 'refusal', [hello, said], transcript))) {
+  if (!proves(proof, prove(secret, 'refusal', [hello, content], transcript))) {
     return { reason: `${WRONG_SECRET}; it reported: ${reason}`, self: false };
   }
   if (reader.failed || reader.left > 0 || (flags & ~SELF) !== 0) return null;
@@ -225,8 +236,8 @@ function encodeIdentity({ hello, session }: Identity): Uint8Array {
 }
 
 /** Decodes an identity, ignoring any trailing fields added by newer versions. */
-function decodeIdentity(said: Uint8Array): Identity | null {
-  const reader = new ByteReader(said);
+function decodeIdentity(content: Uint8Array): Identity | null {
+  const reader = new ByteReader(content);
   const flags = reader.u8();
   const session = reader.text();
   const [id, incarnation, cluster] = [reader.text(), reader.text(), reader.text()];
@@ -256,10 +267,10 @@ function decodeIdentity(said: Uint8Array): Identity | null {
   };
 }
 
-function sign(kind: number, said: Uint8Array, proof: Uint8Array): Uint8Array {
+function sign(kind: number, content: Uint8Array, proof: Uint8Array): Uint8Array {
   const writer = new ByteWriter();
   const at = beginFrame(writer);
-  writer.raw(said).raw(proof);
+  writer.raw(content).raw(proof);
   endFrame(writer, at, { kind, flags: 0, group: 0 });
   return writer.copy();
 }
@@ -268,23 +279,23 @@ function sign(kind: number, said: Uint8Array, proof: Uint8Array): Uint8Array {
 function unsign(
   payload: Uint8Array,
   secret: string | null,
-): { readonly said: Uint8Array; readonly proof: Uint8Array } {
+): { readonly content: Uint8Array; readonly proof: Uint8Array } {
   const at = payload.length - (secret === null ? 0 : PROOF_BYTES);
-  if (at < 0) return { said: payload, proof: NO_BYTES };
-  return { said: payload.subarray(0, at), proof: payload.subarray(at) };
+  if (at < 0) return { content: payload, proof: NO_BYTES };
+  return { content: payload.subarray(0, at), proof: payload.subarray(at) };
 }
 
 /** Computes a handshake HMAC. The label prevents replaying one side's HMAC as the other's. */
 function prove(
   secret: string | null,
   label: 'dialler' | 'acceptor' | 'refusal',
-  said: readonly Uint8Array[],
+  content: readonly Uint8Array[],
   transcript: Transcript,
 ): Uint8Array {
   if (secret === null) return NO_BYTES;
   const mac = createHmac('sha256', secret);
   mac.update(`quorlite peer ${label}\n`).update(transcript.dialler).update(transcript.acceptor);
-  for (const bytes of said) mac.update(bytes);
+  for (const bytes of content) mac.update(bytes);
   return new Uint8Array(mac.digest());
 }
 

@@ -1,4 +1,4 @@
-/** `quorlite/transport`: for writing a transport between nodes. See docs/transports.md. */
+/** `quorlite/transport`: the API for custom transports between nodes. See docs/transports.md. */
 
 export { channelOf } from './codec.ts';
 export type { TcpOptions as TransportOptions } from './tcp.ts';

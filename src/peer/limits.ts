@@ -16,7 +16,10 @@ export interface PeerLimits {
   /** Initial delay before reconnecting. It doubles after each failure. */
   readonly backoffMsMin: number;
   readonly backoffMsMax: number;
-  /** Initial delay before reconnecting after a rejection, which usually needs an operator. */
+  /**
+   * Initial delay before reconnecting after a rejected handshake. It is long, because the cause is
+   * usually a configuration error that an operator must fix.
+   */
   readonly refusedBackoffMsMin: number;
   readonly refusedBackoffMsMax: number;
   /** Maximum concurrent incoming handshakes. At the limit, the oldest one is closed. */
@@ -26,10 +29,10 @@ export interface PeerLimits {
 /**
  * The default limits.
  * - `frameBytesMax` must slightly exceed the largest allowed command, which is sent in one frame.
- * - `bulkBytesMax` is one frame of maximum size, which an empty queue accepts in any case.
+ * - `bulkBytesMax` equals `frameBytesMax`, because a send queue must hold the largest frame anyway.
  * - `controlBytesMax` holds hundreds of calls, because control frames are below 17 KiB.
- * - `silenceMsMax` is five pings, longer than any garbage collection or event loop pause. Elections
- *   do not depend on it.
+ * - `silenceMsMax` is five ping intervals, so that a garbage collection pause does not close a
+ *   connection. It does not delay leader elections, which have their own timeout.
  */
 export const DEFAULT_LIMITS: PeerLimits = {
   frameBytesMax: 64 * 1024 * 1024,

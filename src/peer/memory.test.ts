@@ -24,7 +24,7 @@ function arenaOf(network: MemoryNetwork): Arena {
 
 describeTransport('memory', () => arenaOf(new MemoryNetwork({ clock: realClock })));
 
-test('partition() keeps sides apart until heal()', async () => {
+test('partition() disconnects sets of nodes from each other until heal()', async () => {
   const network = new MemoryNetwork({ clock: realClock });
   await using nodes = new Stage(arenaOf(network));
   const [a, b, c] = [await nodes.start('a'), await nodes.start('b'), await nodes.start('c')];

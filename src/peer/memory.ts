@@ -17,7 +17,10 @@ export interface MemoryWay {
 /** Options of `MemoryNetwork`. */
 export interface MemoryNetworkOptions {
   readonly clock: Clock;
-  /** Schedules a batch's delivery, to simulate delays. Default: at the end of the current turn. */
+  /**
+   * Schedules the delivery of a batch of packets, so that tests can simulate delays. By default,
+   * packets are delivered at the end of the current event loop turn.
+   */
   readonly schedule?: (deliver: () => void, way: MemoryWay) => void;
 }
 
@@ -53,7 +56,7 @@ export class MemoryNetwork {
     }
   }
 
-  /** Partitions the network, so that only nodes in the same one of `sides` can communicate. */
+  /** Partitions the network. Each argument lists nodes that can reach only each other. */
   partition(...sides: readonly (readonly NodeId[])[]): void {
     const ids = [...this.#listening.values()].map(({ id }) => id);
     for (const left of ids) {
@@ -93,7 +96,7 @@ export class MemoryNetwork {
 }
 
 /** An address to connect to, and the node id expected there. */
-interface Wanted {
+interface DialTarget {
   readonly address: Address;
   id: NodeId | null;
 }
@@ -118,7 +121,7 @@ export class MemoryTransport implements Transport {
   readonly id: NodeId;
   readonly #network: MemoryNetwork;
   readonly #peers = new Map<NodeId, MemoryPeer>();
-  readonly #wanted = new Map<Address, Wanted>();
+  readonly #wanted = new Map<Address, DialTarget>();
   readonly #address: Address;
   #hello: Hello;
   #events: TransportEvents | null = null;
@@ -185,7 +188,8 @@ export class MemoryTransport implements Transport {
 
   flush(): void {
     for (const peer of this.#peers.values()) {
-      // Flush control first, so that its packets overtake bulk packets, as they can over TCP.
+      // Flush the control channel first, so that its packets overtake bulk packets as they can over
+      // TCP.
       this.#flushWay(peer, 'control');
       this.#flushWay(peer, 'bulk');
     }
@@ -242,7 +246,7 @@ export class MemoryTransport implements Transport {
     });
   }
 
-  #dial(wanted: Wanted): void {
+  #dial(wanted: DialTarget): void {
     const { address } = wanted;
     if (this.#state !== 'started' || this.#wanted.get(address) !== wanted) return;
     const other = this.#network.at(address);
@@ -271,7 +275,7 @@ export class MemoryTransport implements Transport {
     again(DEFAULT_LIMITS.backoffMsMin);
   }
 
-  #problemWith(wanted: Wanted, other: MemoryTransport): string | null {
+  #problemWith(wanted: DialTarget, other: MemoryTransport): string | null {
     const expected = wanted.id ?? other.id;
     if (expected !== other.id)
       return `expected node ${expected} at this address, found ${other.id}`;

@@ -10,7 +10,7 @@ export interface Ends {
   readonly to: NodeId;
 }
 
-/** The frame kind of each message. Never renumbered: a new meaning gets a new number. */
+/** The frame kind of each Raft message. These numbers are sent to peers, so never change them. */
 export const MESSAGE_KINDS: Record<Message['kind'], number> = {
   'pre-vote': 32,
   'pre-vote-reply': 33,
@@ -152,7 +152,7 @@ function encodeAppend(writer: ByteWriter, message: Append): number {
   return 0;
 }
 
-/** Writes the entries that follow `previous`, without their indexes. */
+/** Encodes log entries. Their indexes are omitted, because they count up from `previous.index`. */
 export function writeEntries(
   writer: ByteWriter,
   { previous, entries }: Pick<Append, 'previous' | 'entries'>,

@@ -5,7 +5,10 @@ import { ByteWriter, NO_BYTES } from '../base/bytes.ts';
 /** A buffer that has grown beyond this size is released after a flush instead of reused. */
 const KEPT_BYTES_MAX = 2 * 1024 * 1024;
 const FIRST_BYTES = 64 * 1024;
-/** Maximum size of one socket write, which counts as pending until it is completely sent. */
+/**
+ * Maximum size of one socket write. Node counts a write as pending until all of it is sent, so a
+ * very large write would make the queue look fuller than it is.
+ */
 const WRITE_BYTES_MAX = 1024 * 1024;
 
 /**
@@ -18,11 +21,11 @@ export class Outbox {
   readonly #bytesMax: number;
   #writer = new ByteWriter(FIRST_BYTES);
   #capacity = FIRST_BYTES;
-  /** The unwritten remainder of the previous buffer. */
+  /** Bytes that `flush` has taken from `#writer` but has not yet written to the socket. */
   #rest: Uint8Array = NO_BYTES;
   #writes = 0;
   #written = 0;
-  /** The number of the write that is waiting for the kernel, or 0 if none is. */
+  /** The sequence number of the write that is blocked by a full socket buffer; 0 if none is. */
   #unfinished = 0;
 
   constructor(socket: Writable, bytesMax: number) {
@@ -58,7 +61,7 @@ export class Outbox {
       this.#socket.write(slice, this.#onWritten);
       const taken = this.#socket.writableLength === 0;
       if (!taken) this.#unfinished = this.#writes;
-      // Allocate a new buffer if the socket or `#rest` still references this one.
+      // The writer's buffer can be reused only if the kernel has taken all of its bytes.
       if (fresh && (!taken || this.#rest.length > 0)) this.#renew(FIRST_BYTES);
       else if (fresh) this.#reuse();
       if (!taken) return;

@@ -7,7 +7,10 @@ import type { Packet } from './transport.ts';
 /** The sender and receiver of all test messages. */
 export const ENDS = { from: 'a', to: 'b' } as const;
 
-/** Like `fc.record`, but always generates plain objects, as the decoder does. */
+/**
+ * Like `fc.record`, but never generates objects with a null prototype. Those would not be deeply
+ * equal to the plain objects that the decoder returns.
+ */
 export function record<T>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<T> {
   return fc.record<T, keyof T>(model, { noNullPrototype: true });
 }
@@ -47,7 +50,7 @@ const append: fc.Arbitrary<Message> = fc
     entries: heads.map((head, at) => ({ ...head, index: rest.previous.index + 1 + at })),
   }));
 
-/** A message of any kind. */
+/** Generates random Raft messages of every kind. */
 export const anyMessage: fc.Arbitrary<Message> = fc.oneof(
   append,
   record({ kind: fc.constant('pre-vote' as const), ...envelope, last: position }),
@@ -86,7 +89,7 @@ export const anyMessage: fc.Arbitrary<Message> = fc.oneof(
   }),
 );
 
-/** A packet of any kind. */
+/** Generates random packets of every kind. */
 export const anyPacket: fc.Arbitrary<Packet> = fc.oneof(
   {
     weight: 3,
@@ -106,7 +109,7 @@ const MIDDLE = { ...ENDS, term: 300 } as const;
 const LAST: Position = { index: 1000, term: 299 };
 const ECHO = { readSequence: 77, sentAtMs: 1234.5 } as const;
 
-/** One message of each kind and form, for the golden bytes. */
+/** Sample Raft messages of every kind. testdata/packets.txt has their expected encoding. */
 export const GOLDEN_MESSAGES: readonly Message[] = [
   { kind: 'pre-vote', ...MIDDLE, last: LAST },
   { kind: 'pre-vote-reply', ...MIDDLE, granted: true },
@@ -153,7 +156,7 @@ export const GOLDEN_MESSAGES: readonly Message[] = [
   { kind: 'read-reply', ...MIDDLE, requestId: 2 ** 40, index: null },
 ];
 
-/** One packet of each kind and form, for the golden bytes. */
+/** Sample packets of every kind. testdata/packets.txt has their expected encoding. */
 export const GOLDEN_PACKETS: readonly Packet[] = [
   ...GOLDEN_MESSAGES.map((message): Packet => ({ kind: 'raft', group: 1, message })),
   { kind: 'note', group: 2, topic: 1, body: Uint8Array.of(9, 8) },

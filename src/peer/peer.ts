@@ -7,8 +7,11 @@ import type { Identity } from './handshake.ts';
 import type { Outbox } from './outbox.ts';
 import type { Channel, Hello, Packet } from './transport.ts';
 
-/** Ping intervals to wait for a peer to dial back before warning about our advertised address. */
-const ROUNDS_ALONE_MAX = 5;
+/**
+ * How many ping intervals to wait for a peer to connect back to this node. After that, a warning is
+ * logged, because this node's advertised address is probably unreachable.
+ */
+const ONE_WAY_INTERVALS_MAX = 5;
 
 /** The callbacks from a `Peer` to its transport. */
 export interface PeerEvents {
@@ -16,7 +19,7 @@ export interface PeerEvents {
   onDown(peer: Peer, reason: string): void;
   onPacket(peer: Peer, packet: Packet): void;
   /** Called when no incoming socket from the peer remains. */
-  onAlone(peer: Peer): void;
+  onIncomingClosed(peer: Peer): void;
 }
 
 /**
@@ -33,9 +36,12 @@ export class Peer implements ConnectionOwner {
   #control: Connection | null = null;
   #bulk: Connection | null = null;
   #up = false;
-  /** Consecutive ping intervals with outgoing sockets but no incoming ones. */
-  #roundsAlone = 0;
-  /** Packets received before all sockets were open. Reading is paused, so there are few. */
+  /** For how many ping intervals this node has been waiting for the peer to connect back. */
+  #oneWayIntervals = 0;
+  /**
+   * Packets that arrived before all four sockets were open. The list stays short, because a socket
+   * is paused as soon as it delivers such a packet.
+   */
   #held: Packet[] = [];
 
   constructor(id: NodeId, self: NodeId, events: PeerEvents) {
@@ -62,7 +68,7 @@ export class Peer implements ConnectionOwner {
     return this.#outgoing;
   }
 
-  /** Accepted sockets. */
+  /** The sockets that the peer has opened to this node. */
   get incoming(): readonly Connection[] {
     return [this.#control, this.#bulk].filter((connection) => connection !== null);
   }
@@ -102,17 +108,20 @@ export class Peer implements ConnectionOwner {
     this.#outgoing = null;
     link?.restart(pace);
     if (wasUp) this.#events.onDown(this, reason);
-    this.#events.onAlone(this);
+    this.#events.onIncomingClosed(this);
   }
 
-  /** Called each ping interval. Returns true once if the peer takes too long to dial back. */
-  waitedLong(): boolean {
-    const alone = this.#outgoing !== null && !this.hasIncoming;
-    this.#roundsAlone = alone ? this.#roundsAlone + 1 : 0;
-    return this.#roundsAlone === ROUNDS_ALONE_MAX;
+  /**
+   * Call this once per ping interval. Returns true when the wait for the peer to connect back
+   * reaches its limit, and false before and after that.
+   */
+  checkDialBackTimeout(): boolean {
+    const isOneWay = this.#outgoing !== null && !this.hasIncoming;
+    this.#oneWayIntervals = isOneWay ? this.#oneWayIntervals + 1 : 0;
+    return this.#oneWayIntervals === ONE_WAY_INTERVALS_MAX;
   }
 
-  /** Handles the loss of the outgoing link, which reconnects by itself. */
+  /** Handles the loss of the outgoing sockets. `link` reconnects them by itself. */
   onLinkLost(link: Link, reason: string): void {
     if (this.#outgoing !== link) return;
     this.#outgoing = null;
@@ -145,7 +154,7 @@ export class Peer implements ConnectionOwner {
     if (this.#bulk === connection) this.#bulk = null;
     if (!this.hasIncoming) {
       this.#held = [];
-      this.#events.onAlone(this);
+      this.#events.onIncomingClosed(this);
     }
   }
 

@@ -122,7 +122,7 @@ for (const [what, left, right, reason] of [
   });
 }
 
-test('a client without the secret gets no signature to check guesses against', async () => {
+test('an unauthenticated client gets no HMAC that would help it guess the secret', async () => {
   await using nodes = new Stage(arena({ secret: 'weak' }));
   const { address } = await nodes.start('a');
   const nonce = new Uint8Array(16);
@@ -174,26 +174,26 @@ test('two processes with the same data directory reject each other', async () =>
   const [a, copy] = [await nodes.start('a'), await nodes.start('a')];
   a.transport.connect([{ id: null, address: copy.address }]);
   await a.until(() => a.log.length > 0, 'the refusal');
-  assert.match(a.log.join(), /another process runs with the data directory of a/);
+  assert.match(a.log.join(), /another process is using the data directory of a/);
 });
 
-test('the same id with another data directory is subject to admit()', async () => {
+test('admit() decides whether a known node id may connect with a new data directory', async () => {
   await using nodes = new Stage(arena());
   const [a, b] = await nodes.pair();
   a.admitting = ({ incarnation }) => (incarnation === 'new' ? 'wrong-incarnation: again' : null);
-  const usurper = await nodes.start('b');
-  usurper.transport.setHello({ ...helloOf('b', usurper.address), incarnation: 'new' });
-  usurper.transport.connect([{ id: 'a', address: a.address }]);
-  await usurper.until(() => usurper.log.length > 0, 'the refusal');
-  assert.deepEqual(usurper.log, ['refused: wrong-incarnation: again']);
+  const replacement = await nodes.start('b');
+  replacement.transport.setHello({ ...helloOf('b', replacement.address), incarnation: 'new' });
+  replacement.transport.connect([{ id: 'a', address: a.address }]);
+  await replacement.until(() => replacement.log.length > 0, 'the refusal');
+  assert.deepEqual(replacement.log, ['refused: wrong-incarnation: again']);
   a.admitting = () => null;
-  usurper.transport.disconnect('a', 'a test');
+  replacement.transport.disconnect('a', 'a test');
   await a.until(() => a.log.length >= 3, 'the admitted node to connect');
   assert.deepEqual(a.log.slice(0, 3), ['+b', '-b', '+b']);
   await b.until(() => b.log.includes('-a'), 'the disconnect');
 });
 
-test('a refusal from a peer that was only dialled back is not reported', async () => {
+test('a refusal is not reported if the peer was never passed to connect()', async () => {
   await using nodes = new Stage(arena());
   const [a, b] = [await nodes.start('a'), await nodes.start('b')];
   let asked = 0;
@@ -236,7 +236,7 @@ test('a node warns when peers cannot reach its advertised address', async () => 
   assert.deepEqual(a.log, []);
 });
 
-test('two names of one address make one connection', async () => {
+test('two addresses of the same node result in a single connection', async () => {
   await using nodes = new Stage(arena());
   const [a, b] = [await nodes.start('a'), await nodes.start('b')];
   const other = b.address.replace('127.0.0.1', 'localhost');
@@ -297,7 +297,7 @@ test('an idle connection stays open', async () => {
   assert.deepEqual([a.log, b.log], [['+b'], ['+a']]);
 });
 
-test('a damaged byte ends the connection and nothing wrong is delivered', async () => {
+test('a corrupted byte closes the connection, and the packet is not delivered', async () => {
   await using nodes = new Stage(arena());
   const [a, b, proxy] = await proxied(nodes);
   await using _ = proxy;
@@ -313,7 +313,7 @@ test('a damaged byte ends the connection and nothing wrong is delivered', async 
   assert.deepEqual(b.packets, []);
 });
 
-test('connections that are cut at random come back, and packets flow again', async () => {
+test('nodes reconnect after random connection resets, and deliver packets again', async () => {
   await using nodes = limited({ backoffMsMin: 1, backoffMsMax: 4 });
   const [a, b, proxy] = await proxied(nodes);
   await using _ = proxy;
@@ -395,7 +395,7 @@ test('R18: heartbeats overtake queued appends during a 128 MB transfer', async (
   a.whenPacket = feed;
   feed();
   await b.until(() => received === total, 'all appends');
-  assert.ok(overtakers.length >= total / 2, `${overtakers.length} heartbeats`);
+  assert.ok(overtakers.length >= total / 2, `only ${overtakers.length} heartbeats arrived`);
   // If heartbeats shared the queue of the appends, each would wait for about fifty appends.
   assert.ok(
     Math.max(...overtakers) <= 16,
@@ -419,7 +419,7 @@ function heartbeatAt(sentAtMs: number, commit: number): Packet {
   return { kind: 'raft', group: 1, message };
 }
 
-/** A process with a node b that dials `address`. */
+/** Starts a child process that runs node `b` and connects it to `address`. */
 function spawnNode(address: Address): ChildProcess {
   const url = (path: string): string => JSON.stringify(new URL(path, import.meta.url).href);
   const script = `

@@ -33,24 +33,25 @@ export interface TcpOptions {
   /** Null disables encryption. Either all nodes of a cluster use TLS, or none does. */
   readonly tls: PeerTls | null;
   readonly clock: Clock;
-  /** Used for reconnect jitter only. Nonces come from node:crypto. */
+  /** Used mainly for reconnect jitter. Handshake nonces come from node:crypto instead. */
   readonly random: Random;
   readonly logger: Logger;
   /** Overrides individual values of `DEFAULT_LIMITS`. */
   readonly limits?: Partial<PeerLimits>;
-  /** Lets an HTTP/2 server share the address. */
+  /** Receives incoming HTTP/2 connections, so that an HTTP/2 server can share the peer port. */
   readonly onHttp2?: OnHttp2;
-  /** Wraps every connection in another protocol; `loadTransport` sets it. */
+  /** Wraps every connection in WebSocket or gRPC. `loadTransport` sets this option. */
   readonly tunnel?: Tunnel;
 }
 
 /** An event whose delivery is deferred until the current call into the transport has returned. */
-type News = (events: TransportEvents) => void;
+type DeferredEvent = (events: TransportEvents) => void;
 
 /**
- * The TCP transport between nodes. Each node opens a control and a bulk socket to every other node
- * and sends packets only on those, so the two directions cannot block each other. An admitted node
- * that dials us is dialled back, which lets new nodes join. See docs/wire.md.
+ * The TCP transport between nodes. Each node opens a control socket and a bulk socket to every
+ * other node. It sends packets only on the sockets that it opened, so the two directions cannot
+ * block each other. When an unknown node connects and is admitted, this node connects back to it,
+ * which lets new nodes join. See docs/wire.md.
  */
 export class TcpTransport implements Transport {
   readonly #options: TcpOptions;
@@ -59,7 +60,7 @@ export class TcpTransport implements Transport {
   readonly #peers = new Map<NodeId, Peer>();
   readonly #links = new Map<Address, Link>();
   readonly #unflushed = new Set<Outbox>();
-  readonly #news: News[] = [];
+  readonly #deferredEvents: DeferredEvent[] = [];
   #hello: Hello;
   #events: TransportEvents | null = null;
   #address: Address | null = null;
@@ -92,7 +93,7 @@ export class TcpTransport implements Transport {
 
   /** The bound address, with the actual port. Empty if the transport does not listen. */
   get address(): Address {
-    assert(this.#address !== null, () => 'The transport has no address before it started');
+    assert(this.#address !== null, () => 'The transport has no address until it has started');
     return this.#address;
   }
 
@@ -160,7 +161,7 @@ export class TcpTransport implements Transport {
   }
 
   disconnect(peer: NodeId, reason: string): void {
-    this.#context.logger.warn?.('peer disconnected by this node', { peer, reason });
+    this.#context.logger.warn?.('Closing the connection to a peer', { peer, reason });
     this.#peers.get(peer)?.end(reason, 'slow');
   }
 
@@ -176,7 +177,10 @@ export class TcpTransport implements Transport {
     if (started) await this.#acceptor.close();
   }
 
-  /** Whether the transport is closed. A method, because the state can change during an `await`. */
+  /**
+   * Whether the transport is closed. TypeScript would reject an inline comparison in `start`,
+   * because it assumes that `#state` does not change during an `await`.
+   */
   #isClosed(): boolean {
     return this.#state === 'closed';
   }
@@ -191,7 +195,7 @@ export class TcpTransport implements Transport {
     if (at === null || at.port === 0) {
       const reason = 'the address is not of the form host:port';
       this.#context.logger.warn?.('peer address cannot be dialled', { address, id, reason });
-      if (!temporary) this.#tell((events) => events.onRefused(address, reason));
+      if (!temporary) this.#emitLater((events) => events.onRefused(address, reason));
       return;
     }
     const link = new Link(this.#context, { address, at, id, temporary }, this.#linkEvents);
@@ -250,26 +254,27 @@ export class TcpTransport implements Transport {
     },
     onRefused: ({ target: { address, temporary } }, reason) => {
       this.#context.logger.debug?.('refused by a peer', { address, reason, temporary });
-      // A refusal can make this node stop, so report it only for addresses passed to `connect`.
-      if (!temporary) this.#tell((events) => events.onRefused(address, reason));
+      // A refusal can make this node stop. Report it only for addresses passed to `connect()`, so
+      // that an unknown node cannot stop this one by dialling it and refusing the connection back.
+      if (!temporary) this.#emitLater((events) => events.onRefused(address, reason));
     },
   };
 
   readonly #peerEvents: PeerEvents = {
     onUp: (_peer, hello) => {
-      this.#tellAll();
+      this.#emitDeferred();
       this.#context.logger.debug?.('peer connected', { peer: hello.id });
       this.#events?.onConnected(hello);
     },
     onDown: (peer, reason) => {
       this.#context.logger.debug?.('peer lost', { peer: peer.id, reason });
-      this.#tell((events) => events.onDisconnected(peer.id));
+      this.#emitLater((events) => events.onDisconnected(peer.id));
     },
     onPacket: (peer, packet) => {
-      if (this.#news.length > 0) this.#tellAll();
+      if (this.#deferredEvents.length > 0) this.#emitDeferred();
       this.#events?.onPacket(peer.id, packet);
     },
-    onAlone: (peer) => {
+    onIncomingClosed: (peer) => {
       for (const link of this.#links.values()) {
         if (!link.target.temporary || link.target.id !== peer.id) continue;
         this.#links.delete(link.target.address);
@@ -278,14 +283,18 @@ export class TcpTransport implements Transport {
     },
   };
 
-  #tell(news: News): void {
-    this.#news.push(news);
-    this.#context.clock.defer(() => this.#tellAll());
+  #emitLater(emit: DeferredEvent): void {
+    this.#deferredEvents.push(emit);
+    this.#context.clock.defer(() => this.#emitDeferred());
   }
 
-  #tellAll(): void {
-    for (let news = this.#news.shift(); news !== undefined; news = this.#news.shift()) {
-      if (this.#events !== null) news(this.#events);
+  #emitDeferred(): void {
+    for (
+      let emit = this.#deferredEvents.shift();
+      emit !== undefined;
+      emit = this.#deferredEvents.shift()
+    ) {
+      if (this.#events !== null) emit(this.#events);
     }
   }
 
@@ -306,7 +315,8 @@ export class TcpTransport implements Transport {
     if (this.#state !== 'started') return;
     const { clock, limits } = this.#context;
     const nowMs = clock.now();
-    // After an event loop stall, data from healthy peers may still be unread, so skip timeouts.
+    // If the event loop was blocked, data from healthy peers may still be waiting to be read. In
+    // that case, do not disconnect any peer for being silent.
     const stalled = nowMs - this.#watchedAtMs > 2 * limits.pingIntervalMs;
     this.#watchedAtMs = nowMs;
     for (const peer of this.#peers.values()) {
@@ -319,7 +329,7 @@ export class TcpTransport implements Transport {
         if (silent && !stalled)
           peer.end(`the peer sent nothing for ${limits.silenceMsMax} ms`, 'soon');
       }
-      if (peer.waitedLong()) this.#warnOneWay(peer.id);
+      if (peer.checkDialBackTimeout()) this.#warnOneWay(peer.id);
     }
     this.#watchLater();
   }

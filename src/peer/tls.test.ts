@@ -33,16 +33,16 @@ const ca = folder.write('ca.crt', authority.cert);
 const LOCAL = { commonName: 'node', names: ['127.0.0.1'] };
 let made = 0;
 
-/** Returns mutual TLS settings with a certificate built from the options in `says`. */
+/** Returns mutual TLS settings with a new certificate that has the given `fields`. */
 function settings(
-  says: Partial<CertificateOptions> = {},
+  fields: Partial<CertificateOptions> = {},
   { by = authority, ...rest }: Partial<PeerTlsSettings> & { readonly by?: Authority } = {},
 ): PeerTlsSettings {
-  const issued = by.issue({ ...LOCAL, ...says });
+  const issued = by.issue({ ...LOCAL, ...fields });
   return completeTls({ ...folder.pair(`n${made++}`, issued), ca, verifyClient: true, ...rest });
 }
 
-/** Creates an arena with TLS settings chosen by node id. Log output is appended to `lines`. */
+/** Creates a test network in which `tls` returns each node's settings. Logs go to `lines`. */
 function arena(tls: (id: string) => PeerTlsSettings | null, lines: string[] = []): Arena {
   return {
     make: (id, address) => {
@@ -78,7 +78,7 @@ async function failsToConnect(
   const [a, b] = [await nodes.start('a'), await nodes.start('b')];
   a.transport.connect([{ id: 'b', address: b.address }]);
   for (const pattern of wanted) {
-    await until(() => lines.some((line) => pattern.test(line)), `${pattern} in its log`);
+    await until(() => lines.some((line) => pattern.test(line)), `${pattern} in the log`);
   }
   assert.ok(!a.isConnectedTo('b') && !b.isConnectedTo('a'));
 }
@@ -166,7 +166,7 @@ test('a plaintext client on a TLS port receives an explanation', async () => {
   assert.equal(text, WRONG_PORT_MESSAGE);
 });
 
-test('a problem is logged once, however often a node tries', async (t) => {
+test('a certificate error is logged only once, even if the node keeps reconnecting', async (t) => {
   const lines: string[] = [];
   const tls: Readonly<Record<string, PeerTlsSettings>> = {
     a: good,
@@ -176,6 +176,6 @@ test('a problem is logged once, however often a node tries', async (t) => {
   const [a, b] = [await nodes.start('a'), await nodes.start('b')];
   const dial = t.mock.method(PeerTls.prototype, 'dial');
   a.transport.connect([{ id: 'b', address: b.address }]);
-  await until(() => dial.mock.callCount() === 4, 'further tries');
+  await until(() => dial.mock.callCount() === 4, 'four connection attempts');
   assert.equal(lines.filter((line) => line.startsWith('warn')).length, 1);
 });

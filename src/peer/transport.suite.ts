@@ -32,7 +32,7 @@ export const realClock: Clock = {
 };
 
 /** Timeout for expected events. Only a failing test reaches it. */
-const PATIENCE_MS = 8000;
+const EVENT_TIMEOUT_MS = 8000;
 
 /** Builds the hello message of a test node. */
 export function helloOf(id: NodeId, peerAddress: Address = '127.0.0.1:0'): Hello {
@@ -51,7 +51,7 @@ export function helloOf(id: NodeId, peerAddress: Address = '127.0.0.1:0'): Hello
   };
 }
 
-/** Builds a one-way packet of `bytes` bytes, with `value` in the first four. */
+/** Builds a one-way packet whose body is `bytes` long and starts with `value` as a u32. */
 export function numbered(topic: number, value: number, bytes = 4): Packet {
   const body = new Uint8Array(bytes);
   new DataView(body.buffer).setUint32(0, value);
@@ -74,7 +74,7 @@ export class Recorder implements TransportEvents {
   admitting: (peer: Hello) => string | null = () => null;
   whenPacket: (from: NodeId, packet: Packet) => void = () => {};
   whenConnected: (peer: Hello) => void = () => {};
-  /** True during a call into the transport, when it must not emit events. */
+  /** True while the test is calling a transport method. The transport must not emit events then. */
   inside = false;
   readonly #watchers = new Set<() => void>();
 
@@ -86,18 +86,18 @@ export class Recorder implements TransportEvents {
   onPacket(from: NodeId, packet: Packet): void {
     this.packets.push({ from, packet });
     this.whenPacket(from, packet);
-    this.#told();
+    this.#onEvent();
   }
 
   onConnected(peer: Hello): void {
     this.log.push(`+${peer.id}`);
     this.whenConnected(peer);
-    this.#told();
+    this.#onEvent();
   }
 
   onDisconnected(peer: NodeId): void {
     this.log.push(`-${peer}`);
-    this.#told();
+    this.#onEvent();
   }
 
   admit(peer: Hello): string | null {
@@ -106,7 +106,7 @@ export class Recorder implements TransportEvents {
 
   onRefused(_address: Address, reason: string): void {
     this.log.push(`refused: ${reason}`);
-    this.#told();
+    this.#onEvent();
   }
 
   isConnectedTo(id: NodeId): boolean {
@@ -120,7 +120,7 @@ export class Recorder implements TransportEvents {
       const failure = setTimeout(() => {
         this.#watchers.delete(look);
         reject(new Error(`${this.id}: timed out waiting for ${what}; saw ${this.log.join(', ')}`));
-      }, PATIENCE_MS);
+      }, EVENT_TIMEOUT_MS);
       const look = (): void => {
         if (!condition()) return;
         clearTimeout(failure);
@@ -138,7 +138,7 @@ export class Recorder implements TransportEvents {
     this.inside = false;
   }
 
-  #told(): void {
+  #onEvent(): void {
     assert.ok(!this.inside, 'the transport emitted an event from inside one of its methods');
     for (const look of this.#watchers) look();
   }
@@ -194,7 +194,7 @@ export class Stage {
     return node;
   }
 
-  /** Two nodes that dial each other and are connected. */
+  /** Starts nodes `a` and `b`, and waits until they are connected to each other. */
   async pair(): Promise<[Recorder, Recorder]> {
     const [a, b] = [await this.start('a'), await this.start('b')];
     join(a, b);
@@ -270,7 +270,7 @@ function testSending(stage: () => Stage): void {
     assert.deepEqual(b.packets[0], { from: 'a', packet });
   });
 
-  test('onConnected() comes before the first packet and lets its receiver answer', async () => {
+  test('onConnected() is called before any packet arrives, and may send packets', async () => {
     await using nodes = stage();
     const [a, b] = [await nodes.start('a'), await nodes.start('b')];
     for (const node of [a, b]) {
@@ -284,7 +284,7 @@ function testSending(stage: () => Stage): void {
 }
 
 function testFlow(stage: () => Stage): void {
-  test('order holds within each channel', async () => {
+  test('packets on the same channel arrive in order', async () => {
     await using nodes = stage();
     const [a, b] = await nodes.pair();
     const count = 400;
@@ -300,7 +300,7 @@ function testFlow(stage: () => Stage): void {
     }
   });
 
-  test('a packet of 8 MiB arrives whole', async () => {
+  test('a packet of 8 MiB arrives intact', async () => {
     await using nodes = stage();
     const [a, b] = await nodes.pair();
     const body = new Uint8Array(8 * 1024 * 1024).map((_, at) => (at * 7) >>> 3);
@@ -312,7 +312,7 @@ function testFlow(stage: () => Stage): void {
 }
 
 function testConnecting(stage: () => Stage): void {
-  test('a refusal reaches the dialler with its reason', async () => {
+  test('a node whose connection is refused receives the reason', async () => {
     await using nodes = stage();
     const [a, b] = [await nodes.start('a'), await nodes.start('b')];
     b.admitting = ({ id }) => `wrong-cluster: ${id} belongs to another cluster`;
@@ -322,7 +322,7 @@ function testConnecting(stage: () => Stage): void {
     assert.equal(a.isConnectedTo('b') || b.isConnectedTo('a'), false);
   });
 
-  test('an unexpected id at an address is refused by the dialler', async () => {
+  test('the dialling node rejects a peer that has an unexpected id', async () => {
     await using nodes = stage();
     const [a, b] = [await nodes.start('a'), await nodes.start('b')];
     a.transport.connect([{ id: 'c', address: b.address }]);
@@ -378,7 +378,7 @@ function testConnecting(stage: () => Stage): void {
 }
 
 function testEnding(stage: () => Stage): void {
-  test('send() returns false to a peer that is not connected', async () => {
+  test('send() returns false for a peer that is not connected', async () => {
     await using nodes = stage();
     const a = await nodes.start('a');
     assert.equal(a.transport.send('b', numbered(1, 1)), false);

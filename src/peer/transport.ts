@@ -9,8 +9,9 @@ import type { Message } from '../raft/message.ts';
 export type Channel = 'control' | 'bulk';
 
 /**
- * Topics (16-bit numbers) at or above this value always use the bulk channel, so their packets stay
- * in order. Lower topics use it only for bodies over 16 KiB.
+ * A topic is a 16-bit number that identifies the type of a message. Topics at or above this value
+ * always use the bulk channel, so their packets stay in order. Lower topics use the control
+ * channel, unless the packet's body exceeds 16 KiB.
  */
 export const BULK_TOPICS_FROM = 0x8000;
 
@@ -18,7 +19,7 @@ export const BULK_TOPICS_FROM = 0x8000;
 export type Packet =
   /** A Raft message for one group. It may be lost. */
   | { readonly kind: 'raft'; readonly group: GroupId; readonly message: Message }
-  /** A one-way message to a group's replica or to the node, typed by `topic`. It may be lost. */
+  /** A message that expects no response and may be lost. `topic` identifies its type. */
   | {
       readonly kind: 'note';
       readonly group: GroupId;
@@ -43,15 +44,18 @@ export type Packet =
 
 /** The description of itself that a node sends when a connection opens. */
 export interface Hello extends Member {
-  /** Null until the node belongs to a cluster. */
+  /** The id of the node's cluster; null until the node has joined or created one. */
   readonly cluster: ClusterId | null;
   /** The node's quorlite version; informational only. */
   readonly version: string;
   /** The newest log entry format that the node supports. */
   readonly entryFormat: number;
-  /** Identifies the initial members of the cluster that the node is bootstrapping, or is empty. */
+  /**
+   * The comma-separated addresses of the initial members, while the node is trying to create a new
+   * cluster with them. Otherwise empty.
+   */
   readonly founders: string;
-  /** Groups in which the node may have lost acknowledged entries (recovering mode). */
+  /** The Raft groups in which the node may have lost log entries that it had acknowledged. */
   readonly recovering: readonly GroupId[];
 }
 
@@ -68,9 +72,9 @@ export interface TransportEvents {
    */
   admit(peer: Hello): string | null;
   /**
-   * Called when a peer at an address passed to `connect` rejects this node (wrong cluster,
-   * recreated data directory, …), or this node rejects that peer. Called again on every retry. With
-   * a cluster secret, an unauthenticated reason is marked as such.
+   * Called when a peer at an address passed to `connect` rejects this node (for example, because it
+   * belongs to another cluster), or this node rejects that peer. Called again on every retry. If
+   * the peer could not prove that it knows the cluster secret, `reason` starts by saying so.
    */
   onRefused(address: Address, reason: string): void;
 }
@@ -80,8 +84,8 @@ export interface Transport {
   /** Starts to listen; resolves when the address is bound. */
   start(events: TransportEvents): Promise<void>;
   /**
-   * Sets the peers to stay connected to. Admitted nodes that dialled us also stay connected. A null
-   * id is learned from the handshake.
+   * Sets the peers to stay connected to. Nodes that are not listed, but dialled this node and were
+   * admitted, also stay connected. If `id` is null, any node at that address is accepted.
    */
   connect(peers: readonly { readonly id: NodeId | null; readonly address: Address }[]): void;
   /**
@@ -89,13 +93,13 @@ export interface Transport {
    * returns false if the peer is not connected or its queue is full.
    */
   send(to: NodeId, packet: Packet): boolean;
-  /** Sends all queued packets now. Call it before blocking on the disk. */
+  /** Sends all queued packets now. Call it before blocking disk I/O, which would delay them. */
   flush(): void;
   /** Sets the hello message that this node sends on future connections. */
   setHello(hello: Hello): void;
   /** Returns the hello messages of the connected peers. */
   connected(): readonly Hello[];
-  /** Ends one connection, after a protocol error. */
+  /** Closes the connection to `peer`, for example after a protocol error. It may reconnect. */
   disconnect(peer: NodeId, reason: string): void;
   close(): Promise<void>;
 }

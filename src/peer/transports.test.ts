@@ -31,7 +31,7 @@ const authority = new Authority('cluster');
 const ca = folder.write('ca.crt', authority.cert);
 const NODE = { commonName: 'node', names: ['127.0.0.1', 'localhost'] };
 const tls = tlsBy(authority, 'own');
-const PATIENT = { limits: { handshakeTimeoutMs: 600_000 } };
+const LONG_TIMEOUT = { limits: { handshakeTimeoutMs: 600_000 } };
 const EXCHANGE = '/quorlite.v1.Peer/Exchange';
 
 for (const name of ['websocket', 'grpc'] as const) {
@@ -41,7 +41,7 @@ for (const name of ['websocket', 'grpc'] as const) {
     loopbackArena(MAKE[name], { limits, tls, secret: 'horse' }),
   );
 
-  test(`${name}: a wrong secret, a foreign certificate and missing TLS are refused`, async () => {
+  test(`${name}: a wrong secret, an untrusted issuer and missing TLS are refused`, async () => {
     const [one, two] = [stage(name, { secret: 'one' }), stage(name, { secret: 'two' })];
     assert.match(await refusal(one, two), /does not have the cluster secret/);
     const foreign = stage(name, { tls: tlsBy(new Authority('other'), name) });
@@ -54,7 +54,7 @@ for (const name of TRANSPORT_NAMES) {
   const limited = (limits: Partial<PeerLimits>): Stage => stage(name, { limits });
 
   for (const other of TRANSPORT_NAMES.filter((one) => one !== name)) {
-    test(`${name}: dialling a node with ${other} says what to do`, async () => {
+    test(`${name}: dialling a node that uses ${other} reports the mismatch`, async () => {
       for (const options of [{}, { tls }]) {
         const reason = await refusal(stage(name, options), stage(other, options));
         assert.match(reason, /^refused: .*use the same --peer-transport/);
@@ -96,11 +96,11 @@ for (const name of TRANSPORT_NAMES) {
     while (a.transport.send('b', numbered(0x8000, sent, 2 ** 16))) {
       sent++;
       a.transport.flush();
-      assert.ok(sent < 10_000, 'the queue has no bound');
+      assert.ok(sent < 10_000, 'the send queue never became full');
     }
     assert.ok(a.transport.send('b', numbered(1, 0)));
     proxy.unclog();
-    await b.until(() => b.packets.length === sent + 1, 'what was queued');
+    await b.until(() => b.packets.length === sent + 1, 'the queued packets');
     const bulk = b.packets
       .map(({ packet }) => packet)
       .filter((p) => p.kind === 'note' && p.topic > 1);
@@ -108,7 +108,7 @@ for (const name of TRANSPORT_NAMES) {
     assert.ok(a.transport.send('b', numbered(0x8000, 0, 2 ** 16)));
   });
 
-  test(`${name}: a connection that went silent is ended by both sides`, async () => {
+  test(`${name}: both sides close a connection on which no data arrives`, async () => {
     await using nodes = limited({ pingIntervalMs: 20, silenceMsMax: 120 });
     const [a, b, proxy] = await proxied(nodes);
     await using _ = proxy;
@@ -119,7 +119,7 @@ for (const name of TRANSPORT_NAMES) {
 }
 
 test('websocket: plain requests, browsers and oversized messages are rejected', async () => {
-  await using nodes = stage('websocket', PATIENT);
+  await using nodes = stage('websocket', LONG_TIMEOUT);
   const url = `http://${(await nodes.start('a')).address}/quorlite/peer/v1`;
   assert.equal((await fetch(url)).status, 426);
   await assert.rejects(once(new WebSocket(url, { origin: 'https://example.com' }), 'open'), /403/);
@@ -130,7 +130,7 @@ test('websocket: plain requests, browsers and oversized messages are rejected', 
 });
 
 test('grpc: a long, compressed or malformed message closes the connection', async () => {
-  await using nodes = stage('grpc', PATIENT);
+  await using nodes = stage('grpc', LONG_TIMEOUT);
   const { address } = await nodes.start('a');
   for (const hex of ['0000010005', '0100000001', '00000000020a7f']) {
     const session = connectHttp2(`http://${address}`);
@@ -140,7 +140,7 @@ test('grpc: a long, compressed or malformed message closes the connection', asyn
   }
 });
 
-test('grpc: a client of grpc-js gets the golden bytes over TLS', async (context) => {
+test('grpc: a grpc-js client can exchange preambles with a node over TLS', async (context) => {
   await using nodes = stage('grpc', { tls });
   const address = (await nodes.start('a')).address.replace('127.0.0.1', 'localhost');
   const security = credentials.createSsl(Buffer.from(authority.cert));

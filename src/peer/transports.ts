@@ -9,11 +9,14 @@ export const TRANSPORT_NAMES = ['tcp', 'websocket', 'grpc'] as const;
 /** One of `TRANSPORT_NAMES`. */
 export type TransportName = (typeof TRANSPORT_NAMES)[number];
 
-/** Creates a node's transport. Its optional `address` is the bound address after `start`. */
+/**
+ * Creates a node's transport. After `start()`, the transport may expose the address that it listens
+ * on as `address`.
+ */
 export type TransportFactory = (options: TcpOptions) => Transport & { readonly address?: Address };
 
 /**
- * Loads a built-in transport, and the packages that only it needs.
+ * Loads a built-in transport. The WebSocket and gRPC packages are imported only when needed.
  *
  * @throws {QuorliteError} `configuration` when the name is unknown
  *

@@ -3,7 +3,10 @@ import { Duplex } from 'node:stream';
 
 import type { Address } from '../base/ids.ts';
 
-/** Maximum size of a tunnel message. It limits buffering for unauthenticated senders. */
+/**
+ * Maximum size of one WebSocket or gRPC message. Messages are buffered until they are complete, so
+ * this limits the memory that an unauthenticated client can occupy.
+ */
 export const CHUNK_BYTES_MAX: number = 64 * 1024;
 
 /** Advice for the operator when two nodes use incompatible transports. */
@@ -11,9 +14,11 @@ export const SAME_TRANSPORT =
   'use the same --peer-transport on all nodes, and enable TLS on all nodes or on none';
 
 /**
- * A protocol between the socket (with its TLS) and the peer handshake. Each socket carries one
- * stream, so the limits and timeouts of sockets apply to it. Both methods call `stream.attach` when
- * bytes can flow, and `stream.destroy` on failure. They release everything when the socket closes.
+ * A protocol, such as WebSocket or gRPC, that carries peer traffic over a TCP or TLS socket. Each
+ * socket carries exactly one stream, so the socket's limits and timeouts also cover the stream.
+ *
+ * `dial` and `accept` must call `stream.attach` once data can be sent, or `stream.destroy` on
+ * failure. They must release their resources when the socket closes.
  */
 export interface Tunnel {
   /** The protocol names to negotiate with TLS ALPN. */
@@ -22,23 +27,26 @@ export interface Tunnel {
   accept(socket: Socket, stream: TunnelStream): void;
 }
 
-/** An open tunnel. */
+/** An established WebSocket or gRPC call, through which a `TunnelStream` sends its bytes. */
 export interface Carrier {
-  /** Sends one message. Calls `sent`, never synchronously, when the socket has taken it. */
+  /** Sends one message. Calls `sent` asynchronously once the message is written to the socket. */
   send(chunk: Uint8Array, sent?: (error?: Error | null) => void): void;
   pause(): void;
   resume(): void;
 }
 
-/** The other side does not speak the protocol of the tunnel; only an operator can change that. */
+/** The remote node uses a different peer transport. An operator must fix the configuration. */
 export class TunnelRefusal extends Error {
   constructor(transport: string, detail: string) {
-    super(`the remote node rejects peer transport ${transport} (${detail}); ${SAME_TRANSPORT}`);
+    super(`the remote node rejected the ${transport} transport (${detail}); ${SAME_TRANSPORT}`);
     this.name = 'TunnelRefusal';
   }
 }
 
-/** The error for an unexpected HTTP status. A proxy answers 5xx while its node is down. */
+/**
+ * Returns the error for an unexpected HTTP status. A 5xx status counts as a temporary failure,
+ * because a proxy returns it while the node behind it is down. Any other status is a refusal.
+ */
 export function statusError(transport: string, status: number): Error {
   const detail = `HTTP status ${status}`;
   return status >= 500 ? new Error(detail) : new TunnelRefusal(transport, detail);

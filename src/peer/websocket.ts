@@ -13,7 +13,7 @@ import {
   type TunnelStream,
 } from './tunnel.ts';
 
-/** Peer connections as WebSockets (docs/wire.md). */
+/** Carries each peer connection in a WebSocket. See docs/wire.md. */
 export const WEBSOCKET_TUNNEL: Tunnel = { protocols: [], dial, accept };
 
 const PATH = '/quorlite/peer/v1';
@@ -24,7 +24,8 @@ const upgrader = new WebSocketServer({
   noServer: true,
   clientTracking: false,
   path: PATH,
-  // Reject browsers: any web page can connect to a loopback port, where nodes need no secret.
+  // Reject browsers, which always send an Origin header. A node on a loopback address may run
+  // without a cluster secret, so any web page could otherwise connect to it as a peer.
   verifyClient: ({ req }, answer) => answer(req.headers.origin === undefined, 403),
 });
 
@@ -60,7 +61,8 @@ function attach(webSocket: WebSocket, stream: TunnelStream): void {
   webSocket.on('message', (chunk: Buffer) => stream.receive(chunk));
   webSocket.on('error', (error) => stream.destroy(error));
   webSocket.on('ping', (data) => {
-    // Pongs must not pile up for a sender that does not read.
+    // Reply only if the send buffer is empty. Otherwise a client that pings but never reads could
+    // fill this node's memory with pongs.
     if (webSocket.bufferedAmount === 0) webSocket.pong(data);
   });
   stream.attach(webSocket);

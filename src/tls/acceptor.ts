@@ -24,7 +24,10 @@ export type Accepted =
   | {
       readonly kind: 'secure';
       readonly socket: TLSSocket;
-      /** The client certificate error, or null. If set, use the socket only to report it. */
+      /**
+       * Why the client's certificate was rejected, or null if it was not. After a rejection, use
+       * the socket only to send the error to the client.
+       */
       readonly problem: string | null;
     }
   /**
@@ -45,7 +48,10 @@ type Waiting = (accepted: Accepted) => void;
 export class TlsAcceptor {
   readonly #options: AcceptorOptions;
   readonly #server: Server;
-  /** Pending handshakes, keyed by the addresses that a TCP socket shares with its TLS socket. */
+  /**
+   * The callbacks of unfinished handshakes, keyed by local address, remote address and remote port.
+   * The server's events provide only the TLS socket, and this key matches it to its TCP socket.
+   */
   readonly #waiting = new Map<string, Waiting>();
   #credentials: Credentials;
 
@@ -59,7 +65,8 @@ export class TlsAcceptor {
       key,
       ca,
       requestCert: verifyClient,
-      // `#onSecure` checks the certificate instead, so that a rejected client can be told why.
+      // Let the handshake succeed and check the certificate afterwards, in `#onSecure`. That way, a
+      // rejected client can be told the reason.
       rejectUnauthorized: false,
       handshakeTimeout: timeoutMs,
       ...(protocols.length === 0 ? undefined : { ALPNProtocols: [...protocols] }),
@@ -110,7 +117,8 @@ export class TlsAcceptor {
   }
 
   #onSecure(socket: TLSSocket): void {
-    // Prevent an unhandled error. 'close' follows, and the socket's owner adds its own listener.
+    // An `error` event without a listener would crash the process. Ignoring it is safe, because a
+    // `close` event follows.
     socket.on('error', () => undefined);
     const { verifyClient, verifyCommonName } = this.#options;
     const expected = { name: null, commonName: verifyCommonName };

@@ -1,5 +1,6 @@
 /**
- * Certificates for tests: as much of X.509 (RFC 5280) as TLS needs, with keys for ECDSA on P-256.
+ * Generates certificates for tests, with ECDSA P-256 keys. Implements only the parts of X.509 (RFC
+ * 5280) that TLS needs.
  */
 import { generateKeyPairSync, type KeyObject, randomBytes, sign } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -37,7 +38,7 @@ const TAGS = {
   /** The context-specific DER tags `[0]` and `[3]` of a certificate. */
   version: 0xa0,
   extensions: 0xa3,
-  /** Kinds of a subject alternative name. */
+  /** The DER tags of the two kinds of subject alternative name. */
   dnsName: 0x82,
   ipAddress: 0x87,
 } as const;

@@ -41,7 +41,7 @@ test('CredentialStore says what to do about files that cannot be used', () => {
   refuses({ ...files, key }, /second.key as private key: it does not belong to .*first.crt/);
 });
 
-test('CredentialStore refuses a private key that others may read', () => {
+test('CredentialStore refuses a private key that other users can read', () => {
   using folder = new CertificateFolder();
   const files = { ...folder.pair('first', first), ca: null };
   chmodSync(files.key, 0o644);
@@ -50,7 +50,7 @@ test('CredentialStore refuses a private key that others may read', () => {
   accepts(files);
 });
 
-test('CredentialStore warns of a certificate that others will refuse', () => {
+test('CredentialStore warns about a certificate that is expired or not yet valid', () => {
   using folder = new CertificateFolder();
   const dates = [
     { from: daysFromNow(-3), to: daysFromNow(-2) },
@@ -82,7 +82,7 @@ test('CredentialStore returns the new certificate after its files are replaced',
   folder.write('n.crt', second.cert);
   assert.equal(store.current, before);
   pass();
-  // The key is still the old one.
+  // The key file has not been replaced yet, so it does not match the new certificate.
   assert.equal(store.current, before);
   pass();
   assert.equal(store.current, before);

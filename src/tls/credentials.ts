@@ -24,12 +24,15 @@ export interface Credentials {
 }
 
 /** Minimum interval between checks for changed files. Only new connections trigger a check. */
-const LOOK_MS = 1_000;
+const CHECK_INTERVAL_MS = 1_000;
 
 /** Permission bits that a private key file must not have: any access by group or others. */
-const OTHERS = 0o077;
-/** Forbidden bits for a key owned by root. Group read is allowed, as Kubernetes volumes need it. */
-const OTHERS_OF_ROOT = 0o037;
+const FORBIDDEN_MODE = 0o077;
+/**
+ * Permission bits that a private key file must not have if root owns it. The group may read such a
+ * file, because that is how Kubernetes gives a non-root process access to a mounted secret.
+ */
+const FORBIDDEN_MODE_FOR_ROOT = 0o037;
 
 /**
  * Holds this node's certificate and reloads it when its files change. If the new files are invalid,
@@ -40,7 +43,7 @@ export class CredentialStore {
   readonly #logger: Logger;
   #credentials: Credentials;
   #stamp: string;
-  #lookedAtMs = performance.now();
+  #checkedAtMs = performance.now();
 
   /** @throws {QuorliteError} `configuration` when the files cannot be used */
   constructor(files: CertificateFiles, logger: Logger) {
@@ -54,15 +57,16 @@ export class CredentialStore {
   /** The credentials to use for a new connection, reloaded if the files have changed. */
   get current(): Credentials {
     const now = performance.now();
-    if (now - this.#lookedAtMs >= LOOK_MS) {
-      this.#lookedAtMs = now;
-      this.#look();
+    if (now - this.#checkedAtMs >= CHECK_INTERVAL_MS) {
+      this.#checkedAtMs = now;
+      this.#reloadIfChanged();
     }
     return this.#credentials;
   }
 
-  #look(): void {
-    // Take the stamp before reading, so that a change during the read is detected next time.
+  #reloadIfChanged(): void {
+    // Record the files' metadata before reading them. If they change during the read, the next
+    // check then sees a difference and reloads them.
     const stamp = stampOf(this.files);
     if (stamp === this.#stamp) return;
     this.#stamp = stamp;
@@ -123,13 +127,13 @@ function readCredentials(files: CertificateFiles): Credentials {
 
 function checkKey(files: CertificateFiles, certificate: X509Certificate, key: KeyObject): void {
   if (!certificate.checkPrivateKey(key)) {
-    const text = `it does not belong to ${files.cert}; give the key of that certificate`;
+    const text = `it does not belong to ${files.cert}. Use the key that matches this certificate`;
     throw unusable(files.key, 'private key', text);
   }
   // Windows has no POSIX permission bits.
   if (process.platform === 'win32') return;
   const { mode, uid } = statSync(files.key);
-  if ((mode & (uid === 0 ? OTHERS_OF_ROOT : OTHERS)) === 0) return;
+  if ((mode & (uid === 0 ? FORBIDDEN_MODE_FOR_ROOT : FORBIDDEN_MODE)) === 0) return;
   throw unusable(files.key, 'private key', `other users may read it; run chmod 600 ${files.key}`);
 }
 
@@ -145,7 +149,7 @@ function parse<T>(path: string, what: string, make: () => T): T {
     let reason = messageOf(error);
     if (code === 'ENOENT') reason = 'there is no such file';
     else if (code === 'ERR_MISSING_PASSPHRASE')
-      reason = 'it has a passphrase; remove the passphrase';
+      reason = 'it is encrypted, which is not supported. Remove its passphrase';
     else if (code?.startsWith('ERR_OSSL') === true) reason = `it is not in PEM format (${reason})`;
     throw unusable(path, what, reason);
   }

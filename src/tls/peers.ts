@@ -24,7 +24,10 @@ export class PeerTls {
     return new TlsAcceptor({ ...this.#settings, store: this.#store, protocols, timeoutMs });
   }
 
-  /** Connects to a node. On `secureConnect`, the caller must check `problem` before sending. */
+  /**
+   * Opens a TLS connection to a node, without verifying its certificate. After the `secureConnect`
+   * event, the caller must verify it with `problem()` before sending any data.
+   */
   dial(at: HostPort, protocols: readonly string[] = []): TLSSocket {
     const name = this.#settings.verifyName ?? at.host;
     return connect({
@@ -33,7 +36,8 @@ export class PeerTls {
       ...(isIP(name) === 0 ? { servername: name } : undefined),
       ALPNProtocols: [...protocols],
       secureContext: this.#store.current.context,
-      // `problem` verifies the certificate instead, to give a more specific error message.
+      // Disable Node's own certificate checks. The caller verifies the certificate with
+      // `problem()`, which gives more specific error messages.
       rejectUnauthorized: false,
       checkServerIdentity: () => undefined,
     });

@@ -12,7 +12,7 @@ export interface ServerTlsSettings extends CertificateFiles {
 export interface PeerTlsSettings extends ServerTlsSettings {
   /** The name required in other nodes' certificates; null uses the host that is dialled. */
   readonly verifyName: string | null;
-  /** Accepts any certificate of a node that this one dials. */
+  /** Disables certificate verification on outgoing connections. */
   readonly noVerify: boolean;
 }
 

@@ -6,7 +6,7 @@ import { type Answer, decode, encode } from 'dns-packet';
 /** The DNS response code for an unknown name, stored in the lowest bits of the flags. */
 const NXDOMAIN = 3;
 
-/** A DNS server with a few records. */
+/** A DNS server for tests, which answers queries from `records`. */
 export class DnsServer implements AsyncDisposable {
   records: readonly Answer[] = [];
   /** Set to false to make the server ignore queries. */

@@ -7,8 +7,9 @@ import { parseDiscovery } from '../../src/discovery/parse.ts';
 import { isolatedTest, run } from '../fault/isolated.ts';
 import { DnsServer, serviceRecord } from './dns-server.ts';
 
-/** The full name of a Kubernetes headless service. `RESOLVER` is a pod's resolv.conf. */
+/** The fully qualified name of a Kubernetes headless service. */
 const SERVICE = 'quorlite.shop.svc.cluster.local';
+/** The content of resolv.conf in a Kubernetes pod. */
 const RESOLVER = `search shop.svc.cluster.local svc.cluster.local
 nameserver 127.0.0.1
 options ndots:5

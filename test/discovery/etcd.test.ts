@@ -32,7 +32,7 @@ test('the next endpoint is tried when one is unreachable', async () => {
   const reason = `${closed}: connect ECONNREFUSED ${closed}`;
   await assert.rejects(open('next', { endpoints: [closed] }).find(signal), {
     code: 'not-ready',
-    message: `Cannot read the key /next/leader of etcd-kv: ${reason}`,
+    message: `Cannot read the key /next/leader in etcd-kv: ${reason}`,
   });
 });
 

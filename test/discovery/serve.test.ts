@@ -24,17 +24,17 @@ test('serve registers the leader in Consul, and /status shows the registration',
   await consul.start();
   await using program = new Program(['serve', '--data', folder, ...flagsFor(consul)]);
   const [, url] = await program.prints(/serves (http:\S+)/);
-  const { api_addr: told } = await until('a report', () => {
+  const { api_addr: registered } = await until('a report', () => {
     const value = consul.get('quorlite/leader');
     return value === undefined ? null : (JSON.parse(value) as Record<string, string>);
   });
-  assert.equal(told, url);
+  assert.equal(registered, url);
   const status = await fetch(`${url}/status?key=disco.leader.api_addr`);
   assert.equal(await status.json(), url);
 });
 
 /** Waits until every node lists all the nodes as members. */
-async function becomeOne(programs: readonly Program[]): Promise<void> {
+async function waitForCluster(programs: readonly Program[]): Promise<void> {
   for (const program of programs) {
     const [, url] = await program.prints(/serves (http:\S+)/);
     await until('all nodes to be members', async () => {
@@ -46,7 +46,7 @@ async function becomeOne(programs: readonly Program[]): Promise<void> {
   }
 }
 
-test('nodes that are started by the same command become one cluster', async () => {
+test('nodes that start with the same Consul settings form one cluster', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'quorlite-discovery-'));
   await using _ = { [Symbol.asyncDispose]: () => rm(folder, { recursive: true }) };
   await using consul = new FakeConsul();
@@ -56,7 +56,7 @@ test('nodes that are started by the same command become one cluster', async () =
     const data = join(folder, id);
     return programs.use(new Program(['serve', '--id', id, '--data', data, ...flagsFor(consul)]));
   });
-  await becomeOne(started);
+  await waitForCluster(started);
 });
 
 test('nodes discovered through DNS bootstrap a cluster together', async () => {
@@ -71,7 +71,7 @@ test('nodes discovered through DNS bootstrap a cluster together', async () => {
       const cluster = ['--discovery', 'dns', '--bootstrap-expect', '3', '--http', '127.0.0.1:0'];
       return programs.use(new Program(['serve', ...node, ...cluster]));
     });
-    await becomeOne(started);
+    await waitForCluster(started);
   } finally {
     delete process.env['RQLITE_DISCO_DNS_HOSTS'];
   }
@@ -112,6 +112,6 @@ test('nodes that each know one peer form a cluster through gossip', async () => 
     );
   };
   const founders = [0, 1, 2].map(start);
-  await becomeOne(founders);
-  await becomeOne([...founders, start(3)]);
+  await waitForCluster(founders);
+  await waitForCluster([...founders, start(3)]);
 });
