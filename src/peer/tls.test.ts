@@ -179,3 +179,12 @@ test('a certificate error is logged only once, even if the node keeps reconnecti
   await until(() => dial.mock.callCount() === 4, 'four connection attempts');
   assert.equal(lines.filter((line) => line.startsWith('warn')).length, 1);
 });
+
+test('a certificate with an empty issuer or subject is rejected without a crash', async () => {
+  const noIssuer = settings({}, { by: new Authority('') });
+  await failsToConnect({ a: noIssuer, b: good }, /^warn Rejected .*untrusted.*an empty name/);
+  const noNames = settings({ commonName: '', names: [] });
+  await failsToConnect({ a: good, b: noNames }, /certificate is for an empty name/);
+  const strict = settings({}, { verifyCommonName: 'node' });
+  await failsToConnect({ a: noNames, b: strict }, /common name .* is missing/);
+});

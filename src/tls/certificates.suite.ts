@@ -120,6 +120,7 @@ export function daysFromNow(days: number): Date {
 }
 
 function distinguishedName(commonName: string): Buffer {
+  if (commonName === '') return der('sequence');
   const value = der('utf8', Buffer.from(commonName));
   return der('sequence', der('set', der('sequence', der('oid', COMMON_NAME), value)));
 }

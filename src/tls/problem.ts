@@ -66,6 +66,7 @@ function chainProblem(certificate: X509Certificate, code: string): string {
   return `the remote certificate was issued by an untrusted authority: ${issuer} (${code})`;
 }
 
-function oneLine(name: string): string {
-  return name.replaceAll('\n', ', ');
+/** Formats a subject or issuer. Contrary to its types, Node returns undefined for an empty one. */
+function oneLine(name: string | undefined): string {
+  return name?.replaceAll('\n', ', ') ?? 'an empty name';
 }
