@@ -117,3 +117,17 @@ test('CredentialStore follows symlinks, as used in Kubernetes volumes', (t) => {
   pass();
   assert.equal(store.current.cert.toString(), second.cert);
 });
+
+test('CredentialStore keeps its certificate when a file becomes inaccessible', (t) => {
+  using folder = new CertificateFolder();
+  const pass = clockOf(t);
+  const lines: string[] = [];
+  const files = { ...folder.pair('n', first), ca: null };
+  const store = new CredentialStore(files, recordingLogger(lines));
+  // Unlike a missing permission, a symlink to itself makes stat() fail even for root.
+  rmSync(files.key);
+  symlinkSync(files.key, files.key);
+  pass();
+  assert.equal(store.current.cert.toString(), first.cert);
+  assert.match(lines.join(), /keeping the old one.*ELOOP/);
+});

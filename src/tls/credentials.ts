@@ -105,8 +105,13 @@ export function dateProblem(certificate: X509Certificate): string | null {
 function stampOf({ cert, key, ca }: CertificateFiles): string {
   const stamps = [cert, key, ca].map((path) => {
     if (path === null) return '';
-    const status = statSync(path, { bigint: true, throwIfNoEntry: false });
-    return status === undefined ? 'missing' : `${status.ino}-${status.size}-${status.mtimeNs}`;
+    try {
+      const status = statSync(path, { bigint: true });
+      return `${status.ino}-${status.size}-${status.mtimeNs}`;
+    } catch (error) {
+      // The caller goes on to read the file, which fails too and reports the error.
+      return messageOf(error);
+    }
   });
   return stamps.join();
 }
