@@ -131,3 +131,16 @@ test('CredentialStore keeps its certificate when a file becomes inaccessible', (
   assert.equal(store.current.cert.toString(), first.cert);
   assert.match(lines.join(), /keeping the old one.*ELOOP/);
 });
+
+test('CredentialStore loads a rejected key once its permissions are corrected', (t) => {
+  using folder = new CertificateFolder();
+  const pass = clockOf(t);
+  const store = new CredentialStore({ ...folder.pair('n', first), ca: null }, silentLogger);
+  const { key } = folder.pair('n', second);
+  chmodSync(key, 0o644);
+  pass();
+  assert.equal(store.current.cert.toString(), first.cert);
+  chmodSync(key, 0o600);
+  pass();
+  assert.equal(store.current.cert.toString(), second.cert);
+});

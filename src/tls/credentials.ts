@@ -101,13 +101,13 @@ export function dateProblem(certificate: X509Certificate): string | null {
   return null;
 }
 
-/** Returns a string that changes when a file is modified or its symlink is retargeted. */
+/** Returns a string that changes with the content, permissions or symlink target of any file. */
 function stampOf({ cert, key, ca }: CertificateFiles): string {
   const stamps = [cert, key, ca].map((path) => {
     if (path === null) return '';
     try {
       const status = statSync(path, { bigint: true });
-      return `${status.ino}-${status.size}-${status.mtimeNs}`;
+      return `${status.ino}-${status.size}-${status.mtimeNs}-${status.mode}-${status.ctimeNs}`;
     } catch (error) {
       // The caller goes on to read the file, which fails too and reports the error.
       return messageOf(error);
