@@ -80,6 +80,8 @@ export class Peer implements ConnectionOwner {
 
   attachOutgoing(link: Link, identity: Identity): void {
     this.#setIdentity(identity);
+    // If the peer has restarted, closing its old sockets may have closed `link` as well.
+    if (!link.open) return;
     this.#outgoing = link;
     this.#markUpWhenComplete(identity);
   }
@@ -121,7 +123,7 @@ export class Peer implements ConnectionOwner {
     return this.#oneWayIntervals === ONE_WAY_INTERVALS_MAX;
   }
 
-  /** Handles the loss of the outgoing sockets. `link` reconnects them by itself. */
+  /** Handles the loss of the outgoing sockets. Unless stopped, `link` reconnects by itself. */
   onLinkLost(link: Link, reason: string): void {
     if (this.#outgoing !== link) return;
     this.#outgoing = null;

@@ -279,6 +279,7 @@ export class TcpTransport implements Transport {
         if (!link.target.temporary || link.target.id !== peer.id) continue;
         this.#links.delete(link.target.address);
         link.stop();
+        peer.onLinkLost(link, 'the peer closed its connections');
       }
     },
   };

@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { decodePreamble } from './handshake.ts';
+import { Proxy } from './proxy.suite.ts';
+import { TcpTransport } from './tcp.ts';
+import { helloOf, loopbackArena, numbered, Stage } from './transport.suite.ts';
+
+function stage(): Stage {
+  const limits = { refusedBackoffMsMin: 10, handshakeTimeoutMs: 60_000 };
+  return new Stage(loopbackArena((options) => new TcpTransport(options), { limits }));
+}
+
+test('a joining node is dialled back again after its first attempt fails halfway', async () => {
+  await using nodes = stage();
+  const [a, b] = [await nodes.start('a'), await nodes.start('b')];
+  await using proxy = new Proxy(b.address);
+  await proxy.start();
+  b.transport.setHello(helloOf('b', proxy.address));
+  // Stall the handshake of the bulk socket from `a` to `b`, so that only three sockets open.
+  proxy.change = (chunk) => (decodePreamble(chunk)?.channel === 'bulk' ? Buffer.alloc(0) : chunk);
+  const dialledBack = Promise.withResolvers<void>();
+  let sockets = 0;
+  b.admitting = () => {
+    if (++sockets === 3) dialledBack.resolve();
+    return null;
+  };
+  a.transport.connect([{ id: 'b', address: proxy.address }]);
+  await dialledBack.promise;
+  proxy.change = (chunk) => chunk;
+  proxy.cut(0);
+  await b.until(() => b.isConnectedTo('a'), 'a connection');
+  assert.ok(b.transport.send('a', numbered(1, 1)));
+  await a.until(() => a.packets.length === 1, 'a packet');
+});
