@@ -33,3 +33,17 @@ test('a joining node is dialled back again after its first attempt fails halfway
   assert.ok(b.transport.send('a', numbered(1, 1)));
   await a.until(() => a.packets.length === 1, 'a packet');
 });
+
+test('a node keeps dialling an address that at first led back to the node itself', async () => {
+  await using nodes = stage();
+  const [a, b] = [await nodes.start('a'), await nodes.start('b')];
+  await using proxy = new Proxy(a.address);
+  await proxy.start();
+  // Like a load balancer, send the first connection to `a` and later ones to `b`.
+  proxy.change = (chunk) => {
+    proxy.target = b.address;
+    return chunk;
+  };
+  a.transport.connect([{ id: 'b', address: proxy.address }]);
+  await a.until(() => a.isConnectedTo('b'), 'a connection');
+});

@@ -156,7 +156,9 @@ export class Link implements ConnectionOwner {
     }
     const { hello, transcript } = this.#handshake;
     const refusal = decodeRefusal(frame, hello, transcript, this.#context.secret);
-    if (refusal?.self === true) this.stop();
+    // If this node has reached itself, retry without reporting an error. With a load balancer or
+    // a stale DNS record, the same address may lead to another node later.
+    if (refusal?.self === true) this.restart('slow');
     else if (refusal !== null) this.#refused(refusal.reason);
     else this.#onWelcome(connection, frame, this.#handshake);
   }

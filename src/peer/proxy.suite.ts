@@ -14,13 +14,14 @@ interface Ends {
 export class Proxy {
   readonly #server: Server;
   readonly #ends = new Set<Ends>();
-  readonly #target: Address;
+  /** The address to which new connections are forwarded. */
+  target: Address;
   #address: Address = '';
   /** Transforms each forwarded chunk. Replace it to corrupt data. */
   change: (chunk: Buffer) => Buffer = (chunk) => chunk;
 
   constructor(target: Address) {
-    this.#target = target;
+    this.target = target;
     this.#server = createServer((dialler) => this.#onSocket(dialler));
   }
 
@@ -77,7 +78,7 @@ export class Proxy {
   }
 
   #onSocket(dialler: Socket): void {
-    const target = connect(parseAddress(this.#target) ?? { host: '', port: 0 });
+    const target = connect(parseAddress(this.target) ?? { host: '', port: 0 });
     const ends = { dialler, target };
     this.#ends.add(ends);
     const wire = (from: Socket, to: Socket): void => {
