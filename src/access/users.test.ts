@@ -164,3 +164,9 @@ test('Users throws not-ready until the users of the cluster are loaded', async (
   mixed.follow([]);
   await assert.rejects(async () => mixed.accessFor(basic('ann:a')), { code: 'unauthorized' });
 });
+
+test('accessFor() rejects a header with many spaces in linear time', () => {
+  const users = new Users([parseUser({ username: 'ann', password: 'secret' })]);
+  // In quadratic time, this would take many minutes.
+  assert.throws(() => users.accessFor(`a${' '.repeat(2_000_000)}b c`), /Basic or Bearer/);
+});

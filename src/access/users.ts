@@ -87,7 +87,7 @@ export class Users {
     if (authorization === null || !this.areAsked) return this.#anonymous;
     const known = this.#known.get(authorization);
     if (known !== undefined) return known.access;
-    const [, scheme = '', credentials = ''] = /^(\w+) +(\S*) *$/.exec(authorization) ?? [];
+    const [, scheme = '', credentials = ''] = /^(\w+) +(\S+) *$/.exec(authorization) ?? [];
     switch (scheme.toLowerCase()) {
       case 'bearer':
         return this.#remember(authorization, this.#userOfToken(credentials));
