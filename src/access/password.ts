@@ -12,6 +12,9 @@ const MEMORY_BYTES_MAX = 268_435_456;
 const SALT_BYTES = 16;
 const HASH_BYTES = 32;
 
+/** A shorter hash could match a wrong password by chance. An empty one would match all. */
+const HASH_BYTES_MIN = 16;
+
 /** Matches `$scrypt$ln=15,r=8,p=1$SALT$HASH`, where SALT and HASH are base64 without padding. */
 const FORM = /^\$scrypt\$ln=(\d{1,2}),r=(\d{1,2}),p=(\d{1,2})\$([\w+/]+)\$([\w+/]+)$/;
 
@@ -61,8 +64,9 @@ function readHashed(text: string): Hashed | null {
   if (salt === undefined || hash === undefined) return null;
   const cost = { ln: Number(ln), r: Number(r), p: Number(p) };
   const isUsable = cost.ln > 0 && cost.r > 0 && cost.p > 0 && memoryOf(cost) <= MEMORY_BYTES_MAX;
-  if (!isUsable) return null;
-  return { cost, salt: Buffer.from(salt, 'base64'), hash: Buffer.from(hash, 'base64') };
+  const hashBytes = Buffer.from(hash, 'base64');
+  if (!isUsable || hashBytes.length < HASH_BYTES_MIN) return null;
+  return { cost, salt: Buffer.from(salt, 'base64'), hash: hashBytes };
 }
 
 function derive(password: string, { cost, salt, hash }: Hashed): Promise<Buffer> {

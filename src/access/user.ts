@@ -71,7 +71,8 @@ export function parseUser(given: unknown): User {
     throw malformed(`"password" of ${what} must be a non-empty string`);
   if (password?.startsWith('$scrypt$') === true && !isHashed(password))
     throw malformed(
-      `the password hash of ${what} is malformed, or its scrypt parameters need too much memory`,
+      `the password hash of ${what} is malformed or too short, ` +
+        'or its scrypt parameters need too much memory',
     );
   return {
     username,

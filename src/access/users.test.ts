@@ -42,7 +42,11 @@ test("readAuthFile() accepts rqlite's format and explains invalid files", () => 
     ['[{"username":"a","perms":["status"],"db":1}]', /unknown field "db" of a user; expected/],
     ['[{"username":"a"},{"username":"a"}]', /the user a is listed twice/],
     ['[{"username":"a","password":""}]', /"password" of the user a/],
-    ['[{"username":"a","password":"$scrypt$ln=40,r=8,p=1$AA$AA"}]', /need too much memory/],
+    [
+      `[{"username":"a","password":"$scrypt$ln=40,r=8,p=1$AA$${'A'.repeat(43)}"}]`,
+      /need too much memory/,
+    ],
+    ['[{"username":"a","password":"$scrypt$ln=4,r=8,p=1$AAAA$A"}]', /too short/],
     ['[{"username":"a:b"}]', /"username" must have 1/],
     [
       '[{"username":"a","databases":{"x":["status"]}}]',
