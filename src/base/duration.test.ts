@@ -61,3 +61,9 @@ test('formatDuration() formats durations like Go', () => {
   ];
   for (const [milliseconds, text] of cases) assert.equal(formatDuration(milliseconds), text);
 });
+
+test('parseDuration() rejects a malformed duration without exponential backtracking', () => {
+  // With backtracking, each call would take seconds.
+  for (let last = 100; last < 1000; last++)
+    assert.equal(parseDuration(`${'1111s'.repeat(12)}${last}x`), null);
+});

@@ -13,11 +13,12 @@ const UNIT_NS: Readonly<Record<string, number>> = {
 /** Go keeps a duration in a signed 64-bit count of nanoseconds. */
 const NANOSECONDS_MAX = 2 ** 63;
 
-/** Maximum length of a duration string. The regex below takes quadratic time on long input. */
+/** Maximum length of a duration string. No meaningful duration is longer. */
 const LENGTH_MAX = 64;
 
-const SHAPE = /^[-+]?(?:(?:\d+\.?\d*|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+$/;
-const PART = /(\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h)/g;
+/** Each number must match in only one way. Otherwise malformed input takes exponential time. */
+const SHAPE = /^[-+]?(?:(?:\d+(?:\.\d*)?|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+$/;
+const PART = /(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|μs|ms|s|m|h)/g;
 
 /**
  * Parses a Go duration (`300ms`, `1.5h`, `2h45m`, `0`) into fractional milliseconds. Returns null
