@@ -44,9 +44,12 @@ export function checkJson(json: string): void {
         containers++;
         break;
       case 0x3a: // : after a key
+        if (start === end) break;
         if (end - start > NAME_LENGTH_MAX)
           throw tooLarge(NAME_LENGTH_MAX, 'characters in a JSON key');
         if (names.size <= NAMES_MAX) names.add(json.slice(start, end));
+        // Forget the key, so that repeated colons in malformed JSON do not hash it again.
+        start = end;
         break;
       default:
     }
