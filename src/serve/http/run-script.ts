@@ -3,6 +3,7 @@ import type { Database } from '../../db/database.ts';
 import { replyFailure } from '../../result/failure.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../../result/format.ts';
 import { readTyped } from '../../result/typed-reader.ts';
+import { namesIn } from '../../sql/names.ts';
 import { StatementSplitter } from '../../sql/splitter.ts';
 import type { WriteResult } from './results.ts';
 
@@ -19,6 +20,11 @@ const CHARACTERS_MAX = 1_048_576;
 
 /** Statements to skip: `runScript` controls the transaction and foreign key checks itself. */
 const LEFT_OUT = /^(?:BEGIN|COMMIT|END|PRAGMA\s+foreign_keys)\b/i;
+
+/** A ROLLBACK would end the transaction, and each later statement would then commit by itself. */
+const ROLLBACK_REJECTED: WriteResult = {
+  error: 'Cannot load the script: it contains ROLLBACK. The database was not changed',
+};
 
 /** Foreign key checks are deferred, because a dump may insert child rows before their parents. */
 const BEGIN = ['BEGIN IMMEDIATE', 'PRAGMA defer_foreign_keys = ON'];
@@ -40,6 +46,7 @@ export async function runScript(
     for await (const piece of pieces) {
       for (const { text } of splitter.push(decoder.decode(piece, { stream: true }))) {
         if (LEFT_OUT.test(text)) continue;
+        if (isFullRollback(text)) return ROLLBACK_REJECTED;
         run.add(text);
         if (!run.isFull) continue;
         const result = await run.flush();
@@ -47,12 +54,19 @@ export async function runScript(
       }
     }
     const last = splitter.finish();
+    if (last !== null && isFullRollback(last.text)) return ROLLBACK_REJECTED;
     if (last !== null && !LEFT_OUT.test(last.text)) run.add(last.text);
     run.add('COMMIT');
     return await run.flush();
   } finally {
     run.abandon();
   }
+}
+
+/** Whether `sql` rolls back the whole transaction, as opposed to `ROLLBACK TO` a savepoint. */
+function isFullRollback(sql: string): boolean {
+  if (!/^ROLLBACK\b/i.test(sql)) return false;
+  return !namesIn(sql).some(({ text, quote }) => quote === '' && text.toUpperCase() === 'TO');
 }
 
 class Run {
