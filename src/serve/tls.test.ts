@@ -136,15 +136,20 @@ test('HTTPS: resuming a session does not bypass the client certificate check', a
   assert.match(await second.answer(), /^HTTP\/1.1 403 /);
 });
 
-test('HTTPS: pending handshakes count as connections and time out', async () => {
-  await using setup = await start({ timeoutMs: 50, limits: { connectionsMax: 2 } });
-  const idle = [await setup.connect(), await setup.connect()];
+test('HTTPS: pending handshakes count as connections', async () => {
+  await using setup = await start({ timeoutMs: 600_000, limits: { connectionsMax: 2 } });
+  const oldest = await setup.connect();
+  await setup.connect();
   await using client = await dial(setup);
+  await oldest.closed();
   client.write(INSERT);
   assert.match(await client.answer(), /^HTTP\/1.1 200 OK\r\n/);
-  for (const one of idle) await one.closed();
-  client.write(INSERT);
-  assert.match(await client.answer(), /^HTTP\/1.1 200 OK\r\n/);
+});
+
+test('HTTPS: pending handshakes time out', async () => {
+  await using setup = await start({ timeoutMs: 50 });
+  await using client = await setup.connect();
+  await client.closed();
 });
 
 test('HTTPS: stop() does not wait for pending handshakes', async () => {
