@@ -48,5 +48,11 @@ export interface StreamPort extends AnswerPort {
    * Streams the body with backpressure. If `pieces` fails, the connection is aborted, so that the
    * client cannot mistake a partial body for a complete one.
    */
-  stream(pieces: Readable): Promise<void>;
+  stream(pieces: Readable, kind: StreamKind): Promise<void>;
 }
+
+/**
+ * A `finite` stream, such as a backup, continues when the client closes its side of the connection.
+ * An `endless` stream of events stops then, because that is how a client unsubscribes.
+ */
+export type StreamKind = 'finite' | 'endless';

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { PassThrough } from 'node:stream';
 import { test } from 'node:test';
 
 import { QuorliteError } from '../../base/errors.ts';
@@ -128,5 +129,32 @@ test('a half-closed HTTP/1.0 connection still receives its response', async () =
   await setup.arrived();
   reply('{"late":1}');
   assert.match(await client.answer(), /^HTTP\/1.1 200 [^]*"late":1/);
+  await client.closed();
+});
+
+test('a half-closed connection receives a streamed response without probe bytes', async (t) => {
+  t.mock.timers.enable({ apis: ['setInterval'] });
+  await using setup = await setUp();
+  const backup = new PassThrough();
+  setup.database.pieces = backup;
+  backup.write('first');
+  const client = await setup.connect();
+  client.socket.end('GET /db/backup HTTP/1.1\r\nHost: a\r\n\r\n');
+  assert.match(await client.answer(), /^HTTP\/1.1 200 /);
+  await setup.arrived();
+  t.mock.timers.tick(1000);
+  backup.end('last');
+  assert.equal(await client.answer(), '5\r\nfirst\r\n4\r\nlast\r\n0\r\n\r\n');
+});
+
+test('an event stream ends when its client half-closes the connection', async () => {
+  await using setup = await setUp();
+  const changes = setup.database.changes.bind(setup.database);
+  setup.database.changes = (request) =>
+    request.after === null ? changes(request) : Promise.withResolvers<never>().promise;
+  const client = await setup.connect();
+  client.write('GET /db/changes HTTP/1.1\r\nHost: a\r\n\r\n');
+  assert.match(await client.answer(), /^HTTP\/1.1 200 /);
+  client.socket.end();
   await client.closed();
 });

@@ -4,7 +4,7 @@ import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 
 import type { Reader } from '../../base/reader.ts';
-import type { StreamPort } from './answer-port.ts';
+import type { StreamKind, StreamPort } from './answer-port.ts';
 import type { Turns } from './turns.ts';
 
 /**
@@ -58,7 +58,8 @@ export class NodeAnswer implements StreamPort, Reader {
     this.#turns.leave(this.#socket);
   }
 
-  async stream(pieces: Readable): Promise<void> {
+  async stream(pieces: Readable, kind: StreamKind): Promise<void> {
+    this.#turns.beginStream(this.#socket, kind);
     try {
       await pipeline(pieces, this.#response);
     } finally {

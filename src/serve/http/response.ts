@@ -170,7 +170,10 @@ export class Answers {
   ): Promise<void> {
     this.#head(response, 200, fields);
     response.setTimeout(SLOW_READER_MS);
-    return response.stream(pieces);
+    return response.stream(
+      pieces,
+      fields.contentType === 'text/event-stream' ? 'endless' : 'finite',
+    );
   }
 
   /** Sends a JSON document. */

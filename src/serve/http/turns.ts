@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 
 import { assert } from '../../base/assert.ts';
+import type { StreamKind } from './answer-port.ts';
 import { sendAhead } from './half-closed.ts';
 
 /** A queued request and the function that handles it. */
@@ -29,6 +30,8 @@ const ARRIVING: Underway = { complete: false };
 interface Connection {
   /** The request being handled, or null if the connection is idle. */
   current: Underway | null;
+  /** The kind of response that is being streamed, or null if there is none. */
+  stream: StreamKind | null;
   /** The client sent malformed HTTP. The connection closes after the earlier requests finish. */
   broken: boolean;
   /** Pipelined requests that wait for the current one to finish. */
@@ -56,6 +59,7 @@ export class Turns {
   open(socket: Socket): void {
     const connection: Connection = {
       current: null,
+      stream: null,
       broken: false,
       waiting: [],
       left: null,
@@ -68,7 +72,12 @@ export class Turns {
       connection.left?.();
     });
     socket.once('end', () => {
-      sendAhead(socket, () => connection.current?.complete === true);
+      if (connection.stream === 'endless') socket.destroy();
+      else
+        sendAhead(
+          socket,
+          () => connection.stream === null && connection.current?.complete === true,
+        );
     });
   }
 
@@ -140,6 +149,15 @@ export class Turns {
     if (connection !== undefined) connection.current = ELSEWHERE;
   }
 
+  /**
+   * Records that the current response is being streamed. From now on, `sendAhead` must not probe a
+   * half-closed connection, because its bytes would end up inside the response body.
+   */
+  beginStream(socket: Socket, kind: StreamKind): void {
+    const connection = this.#connections.get(socket);
+    if (connection !== undefined) connection.stream = kind;
+  }
+
   /** Calls `run` after the connection's earlier requests. Returns false if the queue is full. */
   enter(request: IncomingMessage, run: () => void): boolean {
     const connection = this.#connections.get(request.socket);
@@ -160,6 +178,7 @@ export class Turns {
     const connection = this.#connections.get(socket);
     if (connection === undefined) return;
     connection.current = null;
+    connection.stream = null;
     connection.left = null;
     this.#connections.delete(socket);
     this.#connections.set(socket, connection);
