@@ -6,14 +6,20 @@ import { Users } from '../../access/users.ts';
 import { QuorliteError } from '../../base/errors.ts';
 import { recordingLogger } from '../../base/logger.suite.ts';
 import type { WriteRequest } from '../../db/request.ts';
-import { replyOf } from './fake-database.suite.ts';
+import { FakeDatabase, replyOf } from './fake-database.suite.ts';
 import { post, setUp } from './server.suite.ts';
-import { DEFAULT_WRITE_QUEUE } from './write-queue.ts';
+import { plainStatement } from './statements.ts';
+import { DEFAULT_WRITE_QUEUE, WriteQueue, type WriteQueueOptions } from './write-queue.ts';
 
 const OK = '{"last_insert_id":1}';
 
 function bodyOf(answer: string): string {
   return answer.slice(answer.indexOf('\r\n\r\n') + 4);
+}
+
+function queueOf(database: FakeDatabase, changes: Partial<WriteQueueOptions>): WriteQueue {
+  const options = { ...DEFAULT_WRITE_QUEUE, timeoutMs: 60_000, ...changes };
+  return new WriteQueue({ database, options, rights: undefined, logger: recordingLogger([]) });
 }
 
 test('queued writes are acknowledged immediately and written once, in a batch', async () => {
@@ -98,4 +104,23 @@ test('queued writes are flushed when the server stops', async () => {
     assert.deepEqual(written, []);
   }
   assert.deepEqual(written, ['a']);
+});
+
+test('a failed request does not discard the other requests of its transaction', async () => {
+  const database = new FakeDatabase();
+  const committed: string[] = [];
+  database.onData = ({ request }) => {
+    const texts = request.work.statements.map(({ sql }) => sql);
+    const failed = texts.indexOf('b');
+    if (failed >= 0) return Promise.resolve(replyOf(`${`${OK},`.repeat(failed)}{"error":"no"}`));
+    committed.push(...texts);
+    return Promise.resolve(replyOf(texts.map(() => OK).join()));
+  };
+  const queue = queueOf(database, { transaction: true, batchSize: 3 });
+  const added = await Promise.all(
+    ['a', 'b', 'c'].map((sql) => queue.add(plainStatement(sql), 60_000)),
+  );
+  assert.deepEqual(await Promise.all(added.map(({ written }) => written)), [null, 'no', null]);
+  assert.deepEqual(committed, ['a', 'c']);
+  assert.equal(queue.status.errors, 1);
 });

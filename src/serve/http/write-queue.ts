@@ -77,6 +77,14 @@ interface Queued {
   readonly written: (error: string | null) => void;
 }
 
+/** The result of executing a batch. */
+interface Outcome {
+  /** Each statement's error or null. The list may be shorter than the batch. */
+  readonly errors: readonly (string | null)[];
+  /** Whether the batch is known to have been rolled back as a whole. */
+  readonly isRolledBack: boolean;
+}
+
 /**
  * A FIFO queue of asynchronous writes. Each accepted request is written exactly once. The queue is
  * held only in memory, so pending writes are lost if the process dies.
@@ -173,13 +181,19 @@ export class WriteQueue {
   }
 
   async #writeAll(): Promise<void> {
-    while (this.#queue.length > 0 && !this.#isClosing) {
-      const batch = this.#nextBatch();
-      const statements = batch.flatMap((queued) => queued.statements);
-      const errors = statements.length === 0 ? [] : await this.#execute(this.#workOf(statements));
-      if (errors === null) return;
-      this.#done(batch, errors);
+    while (this.#queue.length > 0 && !this.#isClosing) await this.#writeBatch(this.#nextBatch());
+  }
+
+  async #writeBatch(batch: readonly Queued[]): Promise<void> {
+    const outcome = await this.#execute(this.#workOf(batch.flatMap((queued) => queued.statements)));
+    if (outcome === null) return;
+    if (!outcome.isRolledBack || batch.length === 1) {
+      this.#done(batch, outcome.errors);
+      return;
     }
+    // One request made the whole transaction fail. The error does not tell which, because deferred
+    // constraints are checked only at the commit. So run each request in its own transaction.
+    for (const queued of batch) if (!this.#isClosing) await this.#writeBatch([queued]);
   }
 
   /** Returns the oldest requests that fit into one batch. */
@@ -194,8 +208,9 @@ export class WriteQueue {
     return this.#queue.slice(0, count);
   }
 
-  /** Executes a batch with retries. Returns errors by statement, or null if the node stops. */
-  async #execute(work: Work): Promise<readonly (string | null)[] | null> {
+  /** Executes a batch with retries. Returns null if the node stops. */
+  async #execute(work: Work): Promise<Outcome | null> {
+    if (work.statements.length === 0) return outcomeForAll(work, null);
     // The idempotency key ensures that retries do not write the batch twice.
     const key = requestKey(randomUUID(), work);
     while (!this.#isClosing) {
@@ -203,11 +218,13 @@ export class WriteQueue {
         const request = { work, key, timeoutMs: ATTEMPT_MS, forward: true };
         const { body } = await this.database.execute(request);
         const failure = replyFailure(body);
-        return failure === null ? errorsOf(work.statements, body) : [failure];
+        if (failure !== null) return outcomeForAll(work, failure);
+        const errors = errorsOf(work.statements, body);
+        return { errors, isRolledBack: work.transaction && errors.some((one) => one !== null) };
       } catch (cause) {
         const error = QuorliteError.from(cause, 'sql');
-        if (error.code === 'already-done') return [];
-        if (FINAL.has(error.code)) return work.statements.map(() => messageOf(error));
+        if (error.code === 'already-done') return outcomeForAll(work, null);
+        if (FINAL.has(error.code)) return outcomeForAll(work, messageOf(error));
         this.#logger.warn?.('Queued writes failed; retrying', { reason: messageOf(error) });
         await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
       }
@@ -242,6 +259,11 @@ export class WriteQueue {
     const work = { statements, transaction, rows: false, format: FORMAT };
     return this.#rights === undefined ? work : { ...work, rights: this.#rights };
   }
+}
+
+/** Gives every statement the same error, or none. For a batch without individual results. */
+function outcomeForAll({ statements }: Work, error: string | null): Outcome {
+  return { errors: statements.map(() => error), isRolledBack: false };
 }
 
 function errorsOf(
