@@ -93,7 +93,7 @@ export class DataRoutes {
       throw new QuorliteError('invalid-request', 'a queued write cannot have an Idempotency-Key');
     if (!noLeader && database.leader() === null) throw new QuorliteError('no-leader', '');
     const queue = queues.of(name, database, access.rightsOn(name, 'execute'));
-    const { sequenceNumber, written } = await queue.add(statements, timeoutMs);
+    const { sequenceNumber, written } = await queue.add(statements, timeoutMs, response);
     const outcome = wait ? await withinTime(written, timeoutMs) : null;
     if (outcome === LATE) {
       answers.error(response, { status: 408, text: 'queue wait timeout' });

@@ -5,6 +5,7 @@ import { parseUser } from '../../access/user.ts';
 import { Users } from '../../access/users.ts';
 import { QuorliteError } from '../../base/errors.ts';
 import { recordingLogger } from '../../base/logger.suite.ts';
+import { WaitingReader } from '../../base/reader.ts';
 import type { WriteRequest } from '../../db/request.ts';
 import { FakeDatabase, replyOf } from './fake-database.suite.ts';
 import { post, setUp } from './server.suite.ts';
@@ -118,9 +119,40 @@ test('a failed request does not discard the other requests of its transaction', 
   };
   const queue = queueOf(database, { transaction: true, batchSize: 3 });
   const added = await Promise.all(
-    ['a', 'b', 'c'].map((sql) => queue.add(plainStatement(sql), 60_000)),
+    ['a', 'b', 'c'].map((sql) => queue.add(plainStatement(sql), 60_000, new WaitingReader())),
   );
   assert.deepEqual(await Promise.all(added.map(({ written }) => written)), [null, 'no', null]);
   assert.deepEqual(committed, ['a', 'c']);
   assert.equal(queue.status.errors, 1);
+});
+
+test('a full queue admits only as many waiting requests as fit', async () => {
+  const database = new FakeDatabase();
+  const queue = queueOf(database, { capacity: 1, batchSize: 1 });
+  const lengths: number[] = [];
+  database.onData = () => {
+    lengths.push(queue.status.waiting);
+    return Promise.resolve(replyOf(OK));
+  };
+  await Promise.all(
+    ['a', 'b', 'c'].map((sql) => queue.add(plainStatement(sql), 60_000, new WaitingReader())),
+  );
+  await queue.close(60_000);
+  assert.deepEqual(lengths, [1, 1, 1]);
+});
+
+test('a full queue limits the size of waiting requests, and drops abandoned ones', async () => {
+  const database = new FakeDatabase();
+  const queue = queueOf(database, { capacity: 1 });
+  await queue.add(plainStatement('a'), 60_000, new WaitingReader());
+  // The size of this request is estimated at 15 MB, so four of them may wait.
+  const large = [{ sql: 'b', positional: ['x'.repeat(5_000_000)], named: [] }];
+  const clients = Array.from({ length: 4 }, () => new WaitingReader());
+  const requests = [...clients, new WaitingReader()].map((client) =>
+    assert.rejects(queue.add(large, 60_000, client), { code: 'overloaded' }),
+  );
+  for (const client of clients) client.leave();
+  const later = queue.add(large, 60_000, new WaitingReader());
+  await Promise.all([...requests, later, queue.close(60_000)]);
+  assert.equal(database.calls.length, 2);
 });

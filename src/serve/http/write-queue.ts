@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 
 import { type ErrorCode, messageOf, QuorliteError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
+import type { Reader } from '../../base/reader.ts';
 import type { Statement, Work } from '../../command/command.ts';
 import { checkWork, STATEMENTS_MAX, WORK_BYTES_MAX } from '../../command/limits.ts';
 import type { TableRights } from '../../command/table-rights.ts';
@@ -50,6 +51,9 @@ const RETRY_MS = 1000;
 /** Maximum total size of the requests in one queue. */
 const BYTES_MAX = 67_108_864;
 
+/** Maximum total size of the requests that wait for space in one queue. */
+const WAITER_BYTES_MAX = 67_108_864;
+
 /** Errors that a retry cannot fix. */
 const FINAL: ReadonlySet<ErrorCode> = new Set([
   'invalid-request',
@@ -77,6 +81,19 @@ interface Queued {
   readonly written: (error: string | null) => void;
 }
 
+/** A request that the queue has accepted. */
+interface Accepted {
+  readonly sequenceNumber: bigint;
+  readonly written: Promise<string | null>;
+}
+
+/** A request that waits for space in a full queue. */
+interface Waiter {
+  readonly bytes: number;
+  /** Moves the request into the queue. */
+  readonly admit: () => void;
+}
+
 /** The result of executing a batch. */
 interface Outcome {
   /** Each statement's error or null. The list may be shorter than the batch. */
@@ -95,7 +112,8 @@ export class WriteQueue {
   readonly #rights: TableRights | undefined;
   readonly #logger: Logger;
   readonly #queue: Queued[] = [];
-  readonly #spaceWaiters: (() => void)[] = [];
+  readonly #waiters = new Set<Waiter>();
+  #waiterBytes = 0;
   #bytes = 0;
   #newest = BigInt(Date.now()) * 1_000_000n;
   #timer: NodeJS.Timeout | null = null;
@@ -123,23 +141,30 @@ export class WriteQueue {
    * Queues statements. `written` resolves after they have run, with their first error or null. An
    * empty list can be used to wait for all earlier writes.
    *
-   * @throws {QuorliteError} `too-large`; `overloaded` if the queue stays full for `timeoutMs`
+   * @throws {QuorliteError} `too-large`; `overloaded` if the queue stays full for `timeoutMs`, if
+   * too many requests already wait for space, or if `client` disconnects while waiting
    */
   async add(
     statements: readonly Statement[],
     timeoutMs: number,
-  ): Promise<{ readonly sequenceNumber: bigint; readonly written: Promise<string | null> }> {
+    client: Reader,
+  ): Promise<Accepted> {
     const mayStayOpen = statements.some(({ sql }) => BEGINS.test(sql));
     const all = mayStayOpen ? [...statements, ROLLBACK] : statements;
     const bytes = checkWork(this.#workOf(all));
-    await this.#waitForSpace(bytes, timeoutMs);
-    const { promise, resolve } = Promise.withResolvers<string | null>();
-    const sequenceNumber = ++this.#newest;
-    this.#queue.push({ sequenceNumber, statements: all, bytes, written: resolve });
-    this.#bytes += bytes;
-    if (this.#queue.length >= this.#options.batchSize) this.#write();
-    else this.#timer ??= setTimeout(() => this.#write(), this.#options.timeoutMs);
-    return { sequenceNumber, written: promise };
+    if (!this.#isFull(bytes)) return this.#push(all, bytes);
+    if (this.#isClosing || this.#waiterBytes + bytes > WAITER_BYTES_MAX) throw queueFull();
+    const { promise, resolve, reject } = Promise.withResolvers<Accepted>();
+    const waiter: Waiter = { bytes, admit: () => resolve(this.#push(all, bytes)) };
+    this.#waiters.add(waiter);
+    this.#waiterBytes += bytes;
+    const giveUp = (): void => {
+      this.#removeWaiter(waiter);
+      reject(queueFull());
+    };
+    const timer = setTimeout(giveUp, timeoutMs);
+    client.whenLeft(giveUp);
+    return await promise.finally(() => clearTimeout(timer));
   }
 
   /** Writes the remaining requests. After `graceMs`, no further batch or retry is started. */
@@ -148,23 +173,34 @@ export class WriteQueue {
     const grace = setTimeout(() => (this.#isClosing = true), graceMs);
     await this.#writing;
     clearTimeout(grace);
+    if (this.#timer !== null) clearTimeout(this.#timer);
     if (this.#queue.length === 0) return;
     const requests = this.#queue.length;
     this.#logger.error?.('Queued writes are lost: they could not be written in time', { requests });
   }
 
-  async #waitForSpace(bytes: number, timeoutMs: number): Promise<void> {
-    const deadline = performance.now() + timeoutMs;
-    while (this.#isFull(bytes)) {
-      const leftMs = deadline - performance.now();
-      if (leftMs <= 0 || this.#isClosing)
-        throw new QuorliteError('overloaded', 'the queue for writes is full, try again later');
-      const { promise, resolve } = Promise.withResolvers<void>();
-      this.#spaceWaiters.push(resolve);
-      const timer = setTimeout(resolve, leftMs);
-      await promise;
-      clearTimeout(timer);
+  #push(statements: readonly Statement[], bytes: number): Accepted {
+    const { promise, resolve } = Promise.withResolvers<string | null>();
+    const sequenceNumber = ++this.#newest;
+    this.#queue.push({ sequenceNumber, statements, bytes, written: resolve });
+    this.#bytes += bytes;
+    if (this.#queue.length >= this.#options.batchSize) this.#write();
+    else this.#timer ??= setTimeout(() => this.#write(), this.#options.timeoutMs);
+    return { sequenceNumber, written: promise };
+  }
+
+  /** Queues the waiting requests that fit now. Each takes its space before the next is checked. */
+  #admitWaiters(): void {
+    if (this.#isClosing) return;
+    for (const waiter of this.#waiters) {
+      if (this.#isFull(waiter.bytes)) continue;
+      this.#removeWaiter(waiter);
+      waiter.admit();
     }
+  }
+
+  #removeWaiter(waiter: Waiter): void {
+    if (this.#waiters.delete(waiter)) this.#waiterBytes -= waiter.bytes;
   }
 
   #isFull(bytes: number): boolean {
@@ -251,7 +287,7 @@ export class WriteQueue {
       this.#status.errors += own.length;
       written(own[0] ?? null);
     }
-    for (const resolve of this.#spaceWaiters.splice(0)) resolve();
+    this.#admitWaiters();
   }
 
   #workOf(statements: readonly Statement[]): Work {
@@ -259,6 +295,10 @@ export class WriteQueue {
     const work = { statements, transaction, rows: false, format: FORMAT };
     return this.#rights === undefined ? work : { ...work, rights: this.#rights };
   }
+}
+
+function queueFull(): QuorliteError {
+  return new QuorliteError('overloaded', 'the queue for writes is full, try again later');
 }
 
 /** Gives every statement the same error, or none. For a batch without individual results. */
