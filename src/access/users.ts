@@ -41,7 +41,7 @@ export class Users {
   }
 
   /** Whether authentication is enabled. */
-  get areAsked(): boolean {
+  get isAuthenticationEnabled(): boolean {
     return this.#anonymous !== FULL_ACCESS && this.#anonymous !== PENDING_ACCESS;
   }
 
@@ -84,7 +84,7 @@ export class Users {
    * once the cluster's users are loaded; `overloaded`
    */
   accessFor(authorization: string | null): Access | Promise<Access> {
-    if (authorization === null || !this.areAsked) return this.#anonymous;
+    if (authorization === null || !this.isAuthenticationEnabled) return this.#anonymous;
     const known = this.#known.get(authorization);
     if (known !== undefined) return known.access;
     const [, scheme = '', credentials = ''] = /^(\w+) +(\S+) *$/.exec(authorization) ?? [];
@@ -100,7 +100,9 @@ export class Users {
 
   /** Whether `authorization` is a cached login. Always true when authentication is off. */
   isKnown(authorization: string | null): boolean {
-    return !this.areAsked || (authorization !== null && this.#known.has(authorization));
+    return (
+      !this.isAuthenticationEnabled || (authorization !== null && this.#known.has(authorization))
+    );
   }
 
   /**

@@ -47,7 +47,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
   const limited = limitCalls({
     callsMax: CALLS_MAX,
     arriving: new BodyBudget(BUFFERED_BYTES_MAX),
-    untaken: new BodyBudget(BUFFERED_BYTES_MAX),
+    unread: new BodyBudget(BUFFERED_BYTES_MAX),
   });
   const injector = makeServer({ services, interceptors: [limited] }).createConnectionInjector(
     ServerCredentials.createInsecure(),

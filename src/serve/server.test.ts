@@ -119,7 +119,7 @@ test('HttpServer answers 503 when too many requests are in flight', async () => 
 
 for (const path of ['plain', 'node'] as const) {
   test(`HttpServer protects other clients from a slow reader, ${path}`, async () => {
-    await using setup = await setUp({ untakenBytesMax: 16_000_000 });
+    await using setup = await setUp({ unreadBytesMax: 16_000_000 });
     setup.database.onData = () => Promise.resolve(replyOf('1'.repeat(12_000_000)));
     // The TE header moves the request from the fast path to Node's server.
     const ask = post('["a"]', path === 'plain' ? '' : 'TE: trailers\r\n', '/db/query');
@@ -141,7 +141,7 @@ for (const path of ['plain', 'node'] as const) {
 
 for (const path of ['plain', 'node'] as const) {
   test(`HttpServer reserves no response memory for a disconnected client, ${path}`, async () => {
-    await using setup = await setUp({ untakenBytesMax: 1_000_000 });
+    await using setup = await setUp({ unreadBytesMax: 1_000_000 });
     const { release, held } = hold(setup.database);
     const client = await setup.connect();
     client.write(post('["a"]', path === 'plain' ? '' : 'TE: trailers\r\n'));

@@ -19,6 +19,7 @@ import { BodyBudget, UNCOUNTED_BYTES } from './http/body-budget.ts';
 import { BodyReader } from './http/body.ts';
 import { answerClientError, endWith } from './http/client-error.ts';
 import { clusterRoutes, type ServerStatus } from './http/cluster-routes.ts';
+import { ConnectionTracker } from './http/connection-tracker.ts';
 import { consoleRoutes } from './http/console-routes.ts';
 import { DataRoutes } from './http/data-routes.ts';
 import { databaseRoutes } from './http/database-routes.ts';
@@ -43,7 +44,6 @@ import { Answers } from './http/response.ts';
 import { Router } from './http/router.ts';
 import type { StatusSources } from './http/status.ts';
 import { tracedRoutes } from './http/traced-routes.ts';
-import { Turns } from './http/turns.ts';
 import { userRoutes } from './http/user-routes.ts';
 import type { WriteQueueOptions } from './http/write-queue.ts';
 import { WriteQueues } from './http/write-queues.ts';
@@ -101,7 +101,7 @@ export class HttpServer {
   readonly #answers: Answers;
   readonly #queues: WriteQueues;
   readonly #router: Router;
-  readonly #turns: Turns;
+  readonly #tracker: ConnectionTracker;
   readonly #budget: BodyBudget;
   readonly #bodies: BodyReader;
   readonly #plain: PlainConnections;
@@ -116,13 +116,13 @@ export class HttpServer {
 
   constructor(options: HttpServerOptions) {
     const { databases, logger, limits, allowOrigin, version, users } = options;
-    const asksUsers = (): boolean => users.areAsked;
-    const { untakenBytesMax } = limits;
+    const asksUsers = (): boolean => users.isAuthenticationEnabled;
+    const { unreadBytesMax } = limits;
     const measures = this.#measures;
-    const answers = new Answers({ allowOrigin, asksUsers, untakenBytesMax, measures });
+    const answers = new Answers({ allowOrigin, asksUsers, unreadBytesMax, measures });
     this.#options = options;
     this.#answers = answers;
-    this.#turns = new Turns(limits.pipelinedMax);
+    this.#tracker = new ConnectionTracker(limits.pipelinedMax);
     this.#budget = new BodyBudget(limits.bodyBytesTotalMax);
     this.#bodies = new BodyReader(limits.bodyBytesMax, this.#budget);
     this.#queues = new WriteQueues(options.writeQueue, logger);
@@ -146,13 +146,13 @@ export class HttpServer {
     });
     this.#router = new Router({ routes: this.routes, databases, gate, answers, logger, measures });
     this.#changeSockets = new ChangeSockets({ databases, gate, followers: this.#followers });
-    const turns = this.#turns;
+    const tracker = this.#tracker;
     const sockets = new HranaSockets({
       databases,
       gate,
       answers,
       inFlight,
-      turns,
+      tracker,
       logger,
       limits,
       budget: this.#budget,
@@ -208,15 +208,15 @@ export class HttpServer {
     this.#server.close(() => {
       resolve();
     });
-    this.#turns.closeIdle();
+    this.#tracker.closeIdle();
     // A response that began before the shutdown, such as a stream, leaves its connection open when
     // it ends. So keep checking for idle connections.
-    const sweep = setInterval(() => this.#turns.closeIdle(), SWEEP_MS);
+    const sweep = setInterval(() => this.#tracker.closeIdle(), SWEEP_MS);
     const grace = setTimeout(() => {
       this.#options.logger.warn?.('Closing connections with unfinished requests', {
-        connections: this.#turns.connections,
+        connections: this.#tracker.connections,
       });
-      this.#turns.closeAll();
+      this.#tracker.closeAll();
     }, graceMs);
     await closed;
     clearTimeout(grace);
@@ -267,7 +267,7 @@ export class HttpServer {
     server.removeAllListeners('connection');
     const plain = new PlainConnections({
       limits: this.#options.limits,
-      turns: this.#turns,
+      tracker: this.#tracker,
       budget: this.#budget,
       // The fast path reads the whole body before it checks credentials. So it takes a large body
       // only from a client with a cached login. On Node's server, credentials are checked first.
@@ -283,13 +283,13 @@ export class HttpServer {
     });
     server.on('connection', (socket) => {
       const { connectionsMax: max } = this.#options.limits;
-      if (this.#turns.connections >= max && !this.#turns.closeLongestIdle()) {
+      if (this.#tracker.connections >= max && !this.#tracker.closeLongestIdle()) {
         this.#measures.connectionsRefused++;
         this.#options.logger.debug?.('Refused a connection: too many are open', { max });
         socket.destroy();
         return;
       }
-      this.#turns.open(socket);
+      this.#tracker.open(socket);
       if (this.#options.tls === null) plain.open(socket);
       else this.#secure(socket, this.#options.tls, plain);
     });
@@ -305,7 +305,7 @@ export class HttpServer {
         if (accepted.isPlain) endWith(socket, NOT_SECURE);
         return;
       }
-      this.#turns.secure(socket, accepted.socket);
+      this.#tracker.secure(socket, accepted.socket);
       if (reason === null) plain.open(accepted.socket);
       else endWith(accepted.socket, { status: 403, text: `clients need a certificate: ${reason}` });
     });
@@ -317,11 +317,11 @@ export class HttpServer {
       this.#options.logger.debug?.('Cannot read a request from a client', { error });
     }
     // If complete requests preceded the error, respond to those and then close.
-    if (!this.#turns.breakAfterAnswers(socket)) answerClientError(socket, error);
+    if (!this.#tracker.breakAfterAnswers(socket)) answerClientError(socket, error);
   }
 
   #onRequest(request: IncomingMessage, response: ServerResponse): void {
-    const entered = this.#turns.enter(request, () => {
+    const entered = this.#tracker.enter(request, () => {
       this.#start(request, response);
     });
     if (entered) return;
@@ -343,7 +343,7 @@ export class HttpServer {
       lastEventId: String(headers['last-event-id'] ?? ''),
       acceptEncoding: headers['accept-encoding'] ?? '',
       trace: traceIn(request),
-      response: new NodeAnswer(response, this.#turns),
+      response: new NodeAnswer(response, this.#tracker),
       readBody: (then) => {
         this.#bodies.read(request, then);
       },
@@ -373,10 +373,10 @@ export class HttpServer {
       requests: this.#measures,
       process: this.#process,
       server: () => ({
-        connections: this.#turns.connections,
+        connections: this.#tracker.connections,
         inFlight: this.inFlight.count,
         bodyBytes: this.#budget.bytes,
-        untakenBytes: this.#answers.untakenBytes,
+        unreadBytes: this.#answers.unreadBytes,
       }),
       node: () => databases.report(),
       backups: backupCounts,
@@ -390,9 +390,9 @@ export class HttpServer {
       address: this.#address,
       sections: this.#options.sections,
       tls: this.#options.tls,
-      asksUsers: this.#options.users.areAsked,
+      asksUsers: this.#options.users.isAuthenticationEnabled,
       startedAt: this.#startedAt,
-      connections: this.#turns.connections,
+      connections: this.#tracker.connections,
       inFlight: this.inFlight.count,
       queues: this.#queues.status,
     };

@@ -12,7 +12,7 @@ import { resqliteServices } from './resqlite.ts';
 
 const REFLECTION = '/grpc.reflection.v1.ServerReflection/ServerReflectionInfo';
 
-const limits = { callsMax: 10, arriving: new BodyBudget(1e8), untaken: new BodyBudget(1e8) };
+const limits = { callsMax: 10, arriving: new BodyBudget(1e8), unread: new BodyBudget(1e8) };
 const listener = await listenGrpc('127.0.0.1:0', {
   services: resqliteServices(() => Promise.resolve([]), silentLogger),
   interceptors: [limitCalls(limits)],

@@ -15,7 +15,7 @@ import { SQL_SERVICE } from './sql.ts';
 const limits = {
   callsMax: 2,
   arriving: new BodyBudget(500_000),
-  untaken: new BodyBudget(1_500_000),
+  unread: new BodyBudget(1_500_000),
 };
 const Transaction = (call: Writable): void => void call.on('data', () => call.write({}));
 const listener = await listenGrpc('127.0.0.1:0', {
@@ -67,11 +67,11 @@ test('limitCalls() refuses compressed messages', async () => {
 test('limitCalls() drops a response when unread responses fill the memory budget', async () => {
   const slow = begin().end(REQUEST);
   await once(slow, 'response');
-  assert.ok(limits.untaken.bytes > 0);
+  assert.ok(limits.unread.bytes > 0);
   const dropped = Buffer.concat(await begin().end(REQUEST).toArray());
   assert.ok(dropped.length < 1_000_000);
   assert.ok(Buffer.concat(await slow.toArray()).length > 1_000_000);
-  while (limits.untaken.bytes > 0) await turn();
+  while (limits.unread.bytes > 0) await turn();
 });
 
 test('limitCalls() stops reading a stream whose client does not read the responses', async () => {

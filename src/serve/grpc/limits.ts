@@ -25,7 +25,7 @@ export interface CallLimits {
   /** The memory budget for partially received messages, and for the latest one of each stream. */
   readonly arriving: BodyBudget;
   /** The memory budget for responses that clients have not read yet. */
-  readonly untaken: BodyBudget;
+  readonly unread: BodyBudget;
 }
 
 interface BaseCall {
@@ -46,7 +46,7 @@ const COMPRESSED = {
  * Creates an interceptor that ends calls that exceed the limits. It must be the server's first
  * interceptor, because it needs the original grpc-js call object.
  */
-export function limitCalls({ callsMax, arriving, untaken }: CallLimits): ServerInterceptor {
+export function limitCalls({ callsMax, arriving, unread }: CallLimits): ServerInterceptor {
   const counts = new Map<string, { calls: number }>();
   return (method, call) => {
     const { stream, incomingEncoding } = call as unknown as BaseCall;
@@ -66,7 +66,7 @@ export function limitCalls({ callsMax, arriving, untaken }: CallLimits): ServerI
         stream.close();
       }
     });
-    const response = reservationOf(stream, untaken);
+    const response = reservationOf(stream, unread);
     // A streaming handler keeps its latest request in memory while it waits for the next one.
     const latest = reservationOf(stream, arriving);
     const begin = (): void => {
@@ -82,7 +82,7 @@ export function limitCalls({ callsMax, arriving, untaken }: CallLimits): ServerI
     stream.on('data', (bytes: Buffer) => {
       if (!arriving.hold(request, bytes.length)) request.giveUp();
     });
-    stream.on('drain', () => untaken.release(response));
+    stream.on('drain', () => unread.release(response));
     stream.once('close', () => {
       count.calls--;
       arriving.release(request);
@@ -109,8 +109,8 @@ export function limitCalls({ callsMax, arriving, untaken }: CallLimits): ServerI
       },
       sendMessage: (message, next) => {
         next(message);
-        untaken.release(response);
-        if (!stream.destroyed && !untaken.hold(response, stream.writableLength)) response.giveUp();
+        unread.release(response);
+        if (!stream.destroyed && !unread.hold(response, stream.writableLength)) response.giveUp();
       },
     });
   };

@@ -63,7 +63,7 @@ export async function startGrpcServer(
   const limited = limitCalls({
     callsMax: CALLS_MAX,
     arriving: new BodyBudget(limits.bodyBytesTotalMax),
-    untaken: new BodyBudget(limits.untakenBytesMax),
+    unread: new BodyBudget(limits.unreadBytesMax),
   });
   const listener = await listenGrpc(address, {
     services: [...services, healthService(parts, users, names)],

@@ -309,7 +309,7 @@ test('requests queued on a stream count against the memory budget for bodies', a
 });
 
 test('unread cursors count against the memory limit for responses', async () => {
-  await using setup = await setUp({ untakenBytesMax: 1_000_000 });
+  await using setup = await setUp({ unreadBytesMax: 1_000_000 });
   const row = `{"type":"row","row":["${'x'.repeat(400_000)}"]}`;
   setup.database.onData = () => Promise.resolve(replyOf(`\u001er"cols":[]}\n${row}\n`));
   await using client = await Client.connect(setup);

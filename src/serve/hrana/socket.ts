@@ -2,7 +2,7 @@ import type { WebSocket } from 'ws';
 
 import { libsqlCodeOf, messageOf, QuorliteError } from '../../base/errors.ts';
 import { type Reader, WaitingReader } from '../../base/reader.ts';
-import { turnFor } from '../http/exchange.ts';
+import { waitToParse } from '../http/exchange.ts';
 import { type Answer, answer, done, entriesOf, errorJson, failed, type Json } from './answer.ts';
 import { readBatch } from './batch.ts';
 import { HranaError, malformed } from './error.ts';
@@ -70,7 +70,7 @@ export class HranaSocket {
   /** The number of pending requests, plus the responses not yet written to the socket. */
   #backlog = 0;
   /** Resolves when the latest message may be parsed. This keeps messages in arrival order. */
-  #turn: Promise<void | null> = Promise.resolve();
+  #readyToParse: Promise<void | null> = Promise.resolve();
   #isGone = false;
 
   constructor(options: HranaSocketOptions) {
@@ -94,8 +94,8 @@ export class HranaSocket {
     if (this.#waiting++ === 0) onBusy(true);
     this.#growBacklog();
     try {
-      this.#turn = this.#turn.then(() => turnFor(bytes.length));
-      await this.#turn;
+      this.#readyToParse = this.#readyToParse.then(() => waitToParse(bytes.length));
+      await this.#readyToParse;
       if (isBinary) throw malformed('messages must be text frames');
       const message = parseObject(bytes, 'a message');
       if (message['type'] === 'hello') await this.#onHello(message['jwt']);

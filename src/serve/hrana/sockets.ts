@@ -12,13 +12,13 @@ import { findDatabase } from '../find-database.ts';
 import { checkPermissions, type Gate } from '../gate.ts';
 import { ArrivingBody, type BodyBudget, UNCOUNTED_BYTES } from '../http/body-budget.ts';
 import { endWith } from '../http/client-error.ts';
+import type { ConnectionTracker } from '../http/connection-tracker.ts';
 import { refuse } from '../http/error.ts';
 import { MAIN, namespaceIn, parseTarget, senderOf } from '../http/exchange.ts';
 import type { HttpLimits } from '../http/limits.ts';
 import { type Parameters, parseParameters } from '../http/parameters.ts';
 import type { Answers } from '../http/response.ts';
 import { namespaceOf } from '../http/router.ts';
-import type { Turns } from '../http/turns.ts';
 import type { InFlight } from '../in-flight.ts';
 import { reportInternal } from '../internal-error.ts';
 import type { RequestMeasures } from '../monitoring/requests.ts';
@@ -32,7 +32,7 @@ export interface HranaSocketsOptions {
   readonly gate: Gate;
   readonly answers: Answers;
   readonly inFlight: InFlight;
-  readonly turns: Turns;
+  readonly tracker: ConnectionTracker;
   readonly logger: Logger;
   readonly limits: HttpLimits;
   /** The memory budget for incoming messages. */
@@ -123,7 +123,7 @@ export class HranaSockets {
     /** The permissions at the last login. `Stream` also checks the current ones per request. */
     let known = first;
     const isAuthorized = (): boolean => mayAsk(known, name);
-    const { gate, answers, inFlight, limits, logger, turns } = this.#options;
+    const { gate, answers, inFlight, limits, logger, tracker } = this.#options;
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
     this.#server.handleUpgrade(request, socket, head, (client) => {
       answerPings(client);
@@ -163,8 +163,8 @@ export class HranaSockets {
           });
         },
         onBusy: (isBusy) => {
-          if (isBusy) turns.complete(socket);
-          else turns.leave(socket);
+          if (isBusy) tracker.complete(socket);
+          else tracker.leave(socket);
           if (!isBusy && answers.closing) client.close(GOING_AWAY);
         },
         onFailure: (cause) => {

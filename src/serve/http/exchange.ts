@@ -113,7 +113,7 @@ function pathStart(url: string): number {
 const LONG_BODY_BYTES = 262_144;
 
 /** Resolves when the last large request body in the queue may be parsed. */
-let lastTurn: Promise<void> = Promise.resolve();
+let readyToParse: Promise<void> = Promise.resolve();
 
 /** Total size of the large request bodies that have fully arrived and are waiting to be parsed. */
 let waitingBytes = 0;
@@ -132,7 +132,7 @@ export async function bodyOf({ readBody }: Pick<Exchange, 'readBody'>): Promise<
       else reject(bodyError(outcome));
     });
   });
-  await turnFor(bytes.length);
+  await waitToParse(bytes.length);
   return bytes;
 }
 
@@ -141,18 +141,18 @@ export async function bodyOf({ readBody }: Pick<Exchange, 'readBody'>): Promise<
  *
  * @throws {QuorliteError} `overloaded`
  */
-export function turnFor(bytes: number): Promise<void> | null {
+export function waitToParse(bytes: number): Promise<void> | null {
   if (bytes < LONG_BODY_BYTES) return null;
   const isOverloaded = waitingBytes + bytes > DEFAULT_HTTP_LIMITS.bodyBytesTotalMax;
   // Always accept a body if no other is waiting. The operator may have allowed single bodies that
   // are larger than the total limit.
   if (isOverloaded && waitingBytes > 0) throw bodyError({ kind: 'overloaded' });
   waitingBytes += bytes;
-  lastTurn = lastTurn.then(async () => {
+  readyToParse = readyToParse.then(async () => {
     await new Promise((resolve) => setImmediate(resolve));
     waitingBytes -= bytes;
   });
-  return lastTurn;
+  return readyToParse;
 }
 
 /** Converts a failure to read a body into an error. */

@@ -13,7 +13,7 @@ test('/readyz fails before users are loaded and while the node is stopping', asy
   const answers = new Answers({
     allowOrigin: null,
     asksUsers: () => false,
-    untakenBytesMax: 0,
+    unreadBytesMax: 0,
     measures: new RequestMeasures(),
   });
   const users = { arePending: true };

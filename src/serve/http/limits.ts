@@ -9,7 +9,7 @@ export interface HttpLimits {
   /** Maximum number of SQL requests that the databases process concurrently. */
   readonly inFlightMax: number;
   /** Maximum total size of buffered large responses. Above it, slow clients are disconnected. */
-  readonly untakenBytesMax: number;
+  readonly unreadBytesMax: number;
   /** Maximum number of pipelined requests per connection. */
   readonly pipelinedMax: number;
   /** Maximum size of the request line and headers, including the SQL of `GET /db/query?q=…`. */
@@ -36,7 +36,7 @@ export const DEFAULT_HTTP_LIMITS: HttpLimits = {
   // Four bodies of the maximum size.
   bodyBytesTotalMax: 256 * MEBIBYTE,
   // Eight responses of the maximum size.
-  untakenBytesMax: 512 * MEBIBYTE,
+  unreadBytesMax: 512 * MEBIBYTE,
   connectionsMax: 10_000,
   // This limits how long a request waits behind others. At 40,000 writes per second, 4,096 requests
   // take about 0.1 s.

@@ -5,7 +5,7 @@ import { pipeline } from 'node:stream/promises';
 
 import type { Reader } from '../../base/reader.ts';
 import type { StreamKind, StreamPort } from './answer-port.ts';
-import type { Turns } from './turns.ts';
+import type { ConnectionTracker } from './connection-tracker.ts';
 
 /**
  * A response that is written by Node's HTTP server. When it ends, the next pipelined request on its
@@ -15,12 +15,12 @@ export class NodeAnswer implements StreamPort, Reader {
   isError = false;
   readonly #response: ServerResponse;
   readonly #socket: Socket;
-  readonly #turns: Turns;
+  readonly #tracker: ConnectionTracker;
 
-  constructor(response: ServerResponse, turns: Turns) {
+  constructor(response: ServerResponse, tracker: ConnectionTracker) {
     this.#response = response;
     this.#socket = response.req.socket;
-    this.#turns = turns;
+    this.#tracker = tracker;
   }
 
   get shouldKeepAlive(): boolean {
@@ -55,15 +55,15 @@ export class NodeAnswer implements StreamPort, Reader {
 
   end(rest: string, encoding: 'latin1'): void {
     this.#response.end(rest, encoding);
-    this.#turns.leave(this.#socket);
+    this.#tracker.leave(this.#socket);
   }
 
   async stream(pieces: Readable, kind: StreamKind): Promise<void> {
-    this.#turns.beginStream(this.#socket, kind);
+    this.#tracker.beginStream(this.#socket, kind);
     try {
       await pipeline(pieces, this.#response);
     } finally {
-      this.#turns.leave(this.#socket);
+      this.#tracker.leave(this.#socket);
     }
   }
 
@@ -80,7 +80,7 @@ export class NodeAnswer implements StreamPort, Reader {
   }
 
   whenLeft(left: () => void): void {
-    this.#turns.whenLeft(this.#socket, left);
+    this.#tracker.whenLeft(this.#socket, left);
   }
 
   setTimeout(ms: number): void {

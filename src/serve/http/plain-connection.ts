@@ -7,7 +7,7 @@ import { answerLate } from './client-error.ts';
 import { PlainAnswer } from './plain-answer.ts';
 import type { PlainConnectionsOptions } from './plain-connections.ts';
 import { type PlainHead, parsePlainHead } from './plain-head.ts';
-import { SLOW_READER_MS } from './untaken-answers.ts';
+import { SLOW_READER_MS } from './unread-responses.ts';
 
 /** The options of one fast-path connection. */
 export interface PlainConnectionOptions extends PlainConnectionsOptions {
@@ -118,7 +118,7 @@ export class PlainConnection {
 
   /** Starts the request at the beginning of `piece`. Pipelined requests may follow it. */
   #begin(piece: Buffer): void {
-    const { limits, turns, takes } = this.#options;
+    const { limits, tracker, takes } = this.#options;
     const head = parsePlainHead(piece, limits.headerBytesMax);
     const isOurs = head !== null && takes(head);
     if (!isOurs || head.bodyBytes > limits.bodyBytesMax) {
@@ -137,7 +137,7 @@ export class PlainConnection {
     const gathering: Gathering = { head, chunks: [chunk], body };
     this.#gathering = gathering;
     this.#sinceMs = performance.now();
-    turns.begin(this.#socket);
+    tracker.begin(this.#socket);
     if (body.bytes === head.bodyBytes) this.#answer(gathering);
     else if (this.#halfClosed) this.#socket.destroy();
   }
@@ -146,7 +146,7 @@ export class PlainConnection {
     const { head, chunks, body } = gathering;
     const chunk = piece.subarray(0, head.bodyBytes - body.bytes);
     if (!this.#options.budget.hold(body, chunk.length)) {
-      this.#options.turns.leave(this.#socket);
+      this.#options.tracker.leave(this.#socket);
       this.#handOver(Buffer.concat([...chunks, piece]));
       return;
     }
@@ -160,7 +160,7 @@ export class PlainConnection {
     const { head } = gathering;
     const whole = joined(gathering.chunks);
     this.#gathering = null;
-    this.#options.turns.complete(this.#socket);
+    this.#options.tracker.complete(this.#socket);
     try {
       this.#options.handle({
         method: head.method,
@@ -188,14 +188,14 @@ export class PlainConnection {
       socket: this.#socket,
       keepAliveTimeoutMs: this.#options.limits.keepAliveTimeoutMs,
       whenLeft: (left) => {
-        this.#options.turns.whenLeft(this.#socket, left);
+        this.#options.tracker.whenLeft(this.#socket, left);
       },
       onEnd: (keepsAlive) => {
         this.#sinceMs = performance.now();
         if (!keepsAlive || this.#isDone) this.#finish();
         else if (this.#socket.writableNeedDrain) this.#waitForReader();
         else if (this.#unread.length > 0) process.nextTick(this.#resume);
-        this.#options.turns.leave(this.#socket);
+        this.#options.tracker.leave(this.#socket);
       },
     });
     return this.#last;

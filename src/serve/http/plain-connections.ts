@@ -8,16 +8,16 @@
 import type { Socket } from 'node:net';
 
 import type { BodyBudget } from './body-budget.ts';
+import type { ConnectionTracker } from './connection-tracker.ts';
 import type { Exchange } from './exchange.ts';
 import type { HttpLimits } from './limits.ts';
 import { PlainConnection } from './plain-connection.ts';
 import type { PlainHead } from './plain-head.ts';
-import type { Turns } from './turns.ts';
 
 /** The server components that the fast path uses. */
 export interface PlainConnectionsOptions {
   readonly limits: HttpLimits;
-  readonly turns: Turns;
+  readonly tracker: ConnectionTracker;
   readonly budget: BodyBudget;
   /** Decides from the request line and headers whether the fast path handles a request. */
   readonly takes: (head: PlainHead) => boolean;

@@ -5,7 +5,7 @@ import type { ErrorCode } from '../../base/errors.ts';
 import type { RequestMeasures } from '../monitoring/requests.ts';
 import type { AnswerPort, StreamPort } from './answer-port.ts';
 import { indentJson } from './indent.ts';
-import { SLOW_READER_MS, UntakenAnswers } from './untaken-answers.ts';
+import { SLOW_READER_MS, UnreadResponses } from './unread-responses.ts';
 
 /**
  * The rqlite version whose API this server implements. Clients use it to detect features.
@@ -44,7 +44,7 @@ export interface AnswerOptions {
   /** Returns whether clients must authenticate. */
   readonly asksUsers: () => boolean;
   /** Maximum total size of large responses that clients have not read yet. */
-  readonly untakenBytesMax: number;
+  readonly unreadBytesMax: number;
   readonly measures: RequestMeasures;
 }
 
@@ -71,7 +71,7 @@ export class Answers {
   /** The common headers when authentication is enabled. */
   readonly #closed: readonly string[];
   readonly #asksUsers: () => boolean;
-  readonly #untaken: UntakenAnswers;
+  readonly #unread: UnreadResponses;
   readonly #measures: RequestMeasures;
   #closing = false;
 
@@ -87,7 +87,7 @@ export class Answers {
     common.push('Access-Control-Allow-Credentials', 'true');
     this.#closed = common;
     this.#asksUsers = options.asksUsers;
-    this.#untaken = new UntakenAnswers(options.untakenBytesMax);
+    this.#unread = new UnreadResponses(options.unreadBytesMax);
     this.#measures = options.measures;
   }
 
@@ -102,13 +102,13 @@ export class Answers {
   }
 
   /** Total size of large responses that clients have not read yet. */
-  get untakenBytes(): number {
-    return this.#untaken.bytes;
+  get unreadBytes(): number {
+    return this.#unread.bytes;
   }
 
   /** Returns whether a response of this size can be buffered. May disconnect slow clients. */
   hasSpace(bytes: number): boolean {
-    return bytes <= ONE_WRITE_BYTES_MAX || this.#untaken.freeSpace(bytes);
+    return bytes <= ONE_WRITE_BYTES_MAX || this.#unread.freeSpace(bytes);
   }
 
   /**
@@ -122,7 +122,7 @@ export class Answers {
     const once = (_event: 'close', then: () => void): void => {
       left = then;
     };
-    this.#untaken.add({ closed: false, destroy: end, once, setTimeout: () => undefined }, bytes);
+    this.#unread.add({ closed: false, destroy: end, once, setTimeout: () => undefined }, bytes);
     return () => {
       left();
     };
@@ -238,7 +238,7 @@ export class Answers {
       this.#oneWrite(response, status, fields, text);
       return;
     }
-    this.#untaken.add(response, fields.contentLength);
+    this.#unread.add(response, fields.contentLength);
     this.#head(response, status, fields);
     response.cork();
     let small = '';
@@ -256,7 +256,7 @@ export class Answers {
   }
 
   #oneWrite(response: AnswerPort, status: number, fields: HeadFields, text: string): void {
-    if (text.length > ONE_WRITE_BYTES_MAX) this.#untaken.add(response, text.length);
+    if (text.length > ONE_WRITE_BYTES_MAX) this.#unread.add(response, text.length);
     this.#head(response, status, fields);
     response.end(text, 'latin1');
   }

@@ -10,7 +10,7 @@ export interface ServerNumbers {
   /** Memory used by large request bodies. */
   readonly bodyBytes: number;
   /** Memory used by large responses that clients have not read yet. */
-  readonly untakenBytes: number;
+  readonly unreadBytes: number;
 }
 
 /** The data sources for `/metrics` and `/debug/vars`. */
@@ -47,7 +47,7 @@ export function metricsText(sources: MonitoringSources): string {
 }
 
 function writeServer(out: Exposition, { requests, server }: MonitoringSources): void {
-  const { connections, inFlight, bodyBytes, untakenBytes } = server();
+  const { connections, inFlight, bodyBytes, unreadBytes } = server();
   out.histogram(
     'quorlite_http_request_duration_seconds',
     'Duration of HTTP requests, by route and by outcome: ok, refused (4xx), failed.',
@@ -71,7 +71,7 @@ function writeServer(out: Exposition, { requests, server }: MonitoringSources): 
   out.gauge(
     'quorlite_http_untaken_answer_bytes',
     'Size of large responses that clients have not read yet.',
-    untakenBytes,
+    unreadBytes,
   );
 }
 

@@ -6,7 +6,7 @@ import type { StreamKind } from './answer-port.ts';
 import { sendAhead } from './half-closed.ts';
 
 /** A queued request and the function that handles it. */
-interface Turn {
+interface QueuedRequest {
   readonly request: IncomingMessage;
   readonly run: () => void;
 }
@@ -35,7 +35,7 @@ interface Connection {
   /** The client sent malformed HTTP. The connection closes after the earlier requests finish. */
   broken: boolean;
   /** Pipelined requests that wait for the current one to finish. */
-  readonly waiting: Turn[];
+  readonly waiting: QueuedRequest[];
   /** Called if the client disconnects before the current request finishes. */
   left: (() => void) | null;
 }
@@ -45,7 +45,7 @@ interface Connection {
  * see the preceding INSERT, and RFC 9112 9.3.2 allows parallel processing only for safe methods. By
  * itself, Node would run pipelined requests concurrently and only send the responses in order.
  */
-export class Turns {
+export class ConnectionTracker {
   /** Open connections, ordered from least to most recently used. */
   readonly #connections = new Map<Socket, Connection>();
   readonly #waitingMax: number;

@@ -10,7 +10,7 @@ const GRACE_MS = 1_000;
 /** The parts of a response object that are needed to track and disconnect a slow client. */
 type TrackedResponse = Pick<AnswerPort, 'closed' | 'destroy' | 'once' | 'setTimeout'>;
 
-interface Untaken {
+interface UnreadResponse {
   readonly response: TrackedResponse;
   readonly bytes: number;
   /** The time by which a client at the minimum rate would have read the whole response. */
@@ -18,9 +18,9 @@ interface Untaken {
 }
 
 /** Limits the memory used by large responses that clients have not read yet. */
-export class UntakenAnswers {
+export class UnreadResponses {
   readonly #bytesMax: number;
-  readonly #answers = new Set<Untaken>();
+  readonly #responses = new Set<UnreadResponse>();
   #bytes = 0;
 
   constructor(bytesMax: number) {
@@ -37,9 +37,9 @@ export class UntakenAnswers {
    */
   freeSpace(bytes: number): boolean {
     const now = performance.now();
-    for (const untaken of this.#answers) {
+    for (const unread of this.#responses) {
       if (this.#hasSpace(bytes)) return true;
-      if (untaken.dueMs <= now) this.#end(untaken);
+      if (unread.dueMs <= now) this.#end(unread);
     }
     return this.#hasSpace(bytes);
   }
@@ -52,34 +52,34 @@ export class UntakenAnswers {
   add(response: TrackedResponse, bytes: number): void {
     // The client has already disconnected, so no `close` event would release the memory.
     if (response.closed) return;
-    for (const oldest of this.#answers) {
+    for (const oldest of this.#responses) {
       if (this.#hasSpace(bytes)) break;
       this.#end(oldest);
     }
-    const untaken = {
+    const unread = {
       response,
       bytes,
       dueMs: performance.now() + GRACE_MS + bytes / CLIENT_RATE_MIN,
     };
-    this.#answers.add(untaken);
+    this.#responses.add(unread);
     this.#bytes += bytes;
     response.once('close', () => {
-      this.#remove(untaken);
+      this.#remove(unread);
     });
     // Close the connection if the client stops reading. By default, a socket never times out.
     response.setTimeout(SLOW_READER_MS);
   }
 
   #hasSpace(bytes: number): boolean {
-    return this.#answers.size === 0 || this.#bytes + bytes <= this.#bytesMax;
+    return this.#responses.size === 0 || this.#bytes + bytes <= this.#bytesMax;
   }
 
-  #end(untaken: Untaken): void {
-    untaken.response.destroy();
-    this.#remove(untaken);
+  #end(unread: UnreadResponse): void {
+    unread.response.destroy();
+    this.#remove(unread);
   }
 
-  #remove(untaken: Untaken): void {
-    if (this.#answers.delete(untaken)) this.#bytes -= untaken.bytes;
+  #remove(unread: UnreadResponse): void {
+    if (this.#responses.delete(unread)) this.#bytes -= unread.bytes;
   }
 }
