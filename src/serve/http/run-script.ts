@@ -66,7 +66,9 @@ export async function runScript(
 /** Whether `sql` rolls back the whole transaction, as opposed to `ROLLBACK TO` a savepoint. */
 function isFullRollback(sql: string): boolean {
   if (!/^ROLLBACK\b/i.test(sql)) return false;
-  return !namesIn(sql).some(({ text, quote }) => quote === '' && text.toUpperCase() === 'TO');
+  for (const { text, quote } of namesIn(sql))
+    if (quote === '' && text.toUpperCase() === 'TO') return false;
+  return true;
 }
 
 class Run {
