@@ -156,3 +156,11 @@ test('a full queue limits the size of waiting requests, and drops abandoned ones
   await Promise.all([...requests, later, queue.close(60_000)]);
   assert.equal(database.calls.length, 2);
 });
+
+test('a queued transaction whose reply was lost is not reported as written', async () => {
+  const database = new FakeDatabase();
+  database.onData = () => Promise.reject(new QuorliteError('already-done', 'reply not kept'));
+  const queue = queueOf(database, { transaction: true, batchSize: 1 });
+  const { written } = await queue.add(plainStatement('a'), 60_000, new WaitingReader());
+  assert.equal(await written, 'reply not kept');
+});

@@ -259,7 +259,9 @@ export class WriteQueue {
         return { errors, isRolledBack: work.transaction && errors.some((one) => one !== null) };
       } catch (cause) {
         const error = QuorliteError.from(cause, 'sql');
-        if (error.code === 'already-done') return outcomeForAll(work, null);
+        // The batch ran, but its results are lost. A transaction may have been rolled back, so it
+        // must not be reported as written.
+        if (error.code === 'already-done' && !work.transaction) return outcomeForAll(work, null);
         if (FINAL.has(error.code)) return outcomeForAll(work, messageOf(error));
         this.#logger.warn?.('Queued writes failed; retrying', { reason: messageOf(error) });
         await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
