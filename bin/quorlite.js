@@ -1,6 +1,7 @@
 #!/usr/bin/env node
-// The launcher. It must parse on old Node versions, so that they print a clear message instead of a
-// syntax error. Use only Node 12 syntax, and import everything else dynamically.
+// The launcher of the `quorlite` command. Old Node versions must be able to parse this file, so
+// that it can ask the user to upgrade instead of failing with a syntax error. Use only Node 12
+// syntax, and import the rest of quorlite dynamically.
 
 import fs from 'fs';
 
@@ -11,7 +12,8 @@ const isCheckout = fs.existsSync(source);
 const needed = isCheckout ? [24, 0] : [22, 15];
 const [major, minor] = process.versions.node.split('.').map(Number);
 
-// Only the lock of the data directory uses node:sqlite; Node 22 warns that it is experimental.
+// Hide Node 22's warning that node:sqlite is experimental. A node uses that module only to lock its
+// data directory.
 const emitWarning = process.emitWarning;
 process.emitWarning = (warning, ...rest) => {
   if (!/^SQLite is an experimental/.test(warning)) emitWarning.call(process, warning, ...rest);
@@ -23,9 +25,9 @@ if (major > needed[0] || (major === needed[0] && minor >= needed[1])) {
   fail(
     `quorlite needs Node ${needed.join('.')} or newer; this is Node ${process.versions.node} ` +
       `(${process.execPath}).\n` +
-      '- Anywhere: install Node 24, for example from https://nodejs.org/.\n' +
-      '- In a checkout: run `npm ci` once, then `npx quorlite ...` or `npm run ...`; ' +
-      'they use the Node 24 that came with it.',
+      '- Install Node 24, for example from https://nodejs.org/.\n' +
+      '- Or, in a Git checkout, run `npm ci` once, then `npx quorlite ...` or `npm run ...`. ' +
+      'These commands use the Node 24 that `npm ci` installs.',
   );
 }
 

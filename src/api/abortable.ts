@@ -1,5 +1,6 @@
 /**
- * Returns the result of `begin`, or rejects when `signal` is aborted. The work is not cancelled.
+ * Calls `begin` and returns its result, or rejects as soon as `signal` is aborted. Aborting only
+ * ends the wait. It does not cancel the work that `begin` started.
  */
 export function abortable<T>(begin: () => Promise<T>, signal: AbortSignal | null): Promise<T> {
   // Hot path: making this function `async` would cost three more microtasks.

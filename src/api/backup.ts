@@ -8,7 +8,10 @@ export { BACKUP_FORMATS, type BackupContent, type BackupFormat } from '../comman
 export interface BackupQuestion extends BackupContent {
   /** `linearizable`: include every acknowledged write. `none`: use the node's local data. */
   readonly level: 'linearizable' | 'none';
-  /** Limits the wait for the consistency level, not the duration of the backup. */
+  /**
+   * Maximum wait for the node to be as up to date as `level` requires. The backup itself may take
+   * longer.
+   */
   readonly timeoutMs: number;
   readonly signal: AbortSignal | null;
 }
@@ -23,7 +26,10 @@ export interface BackupAnswer {
 
 /** Options for a backup. */
 export interface BackupOptions extends Partial<BackupContent> {
-  /** `none`: back up this node's data, which may be stale. Default: all acknowledged writes. */
+  /**
+   * `linearizable` (default) includes all acknowledged writes. `none` backs up the node's local
+   * data, which may be stale.
+   */
   readonly level?: 'linearizable' | 'none';
   /** Maximum wait for the backup to start. Default: the database's timeout. */
   readonly timeoutMs?: number;

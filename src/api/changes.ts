@@ -46,12 +46,16 @@ export type RowChange =
 
 /** The changes of a transaction, in order. */
 export interface TransactionChanges {
-  /** Pass this as `since` to resume. Null if more parts of this large transaction follow. */
+  /**
+   * The transaction id. Pass it as the `since` option to resume after this transaction. A large
+   * transaction arrives in several parts, and `id` is null in all but the last.
+   */
   readonly id: string | null;
   readonly time: Date;
   readonly changes: readonly RowChange[];
 }
 
+/** How long one long-poll request waits for a change. */
 const WAIT_MS = 5000;
 
 /** The subscription fails if no node responds for this long. */

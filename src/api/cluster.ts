@@ -1,7 +1,7 @@
 /** A node of the cluster. */
 export interface ClusterMember {
   readonly id: string;
-  /** The address that other nodes connect to. Empty if the node has never listened. */
+  /** The address that other nodes connect to. Empty if the node has only ever run standalone. */
   readonly address: string;
   /** Whether the node votes. A non-voter only replicates, for example while it catches up. */
   readonly voter: boolean;
@@ -9,7 +9,7 @@ export interface ClusterMember {
   readonly reachable: boolean;
 }
 
-/** The nodes that store the database. To add a node, start it with `join`. */
+/** Manages the nodes of the cluster. To add a node, start it with the `join` option. */
 export interface Cluster {
   /**
    * Returns all nodes, as seen by the node that handles the request.
@@ -33,7 +33,8 @@ export interface Cluster {
    */
   remove(id: string): Promise<void>;
   /**
-   * Transfers leadership to the node `to`, or to the best candidate, and waits for the transfer.
+   * Transfers leadership to the node whose id is `to`, and waits until the transfer is complete. If
+   * `to` is omitted, the current leader chooses its successor.
    *
    * @example
    * await db.cluster.transferLeadership();

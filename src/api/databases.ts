@@ -18,8 +18,8 @@ export interface DatabaseInfo {
 export type DatabaseSource = string | AsyncIterable<Uint8Array>;
 
 /**
- * Manages the databases of the cluster. `main` always exists. A name consists of 1 to 64 letters,
- * digits, `_`, `-` or `.`.
+ * Manages the databases of the cluster. The database `main` always exists. A database name consists
+ * of 1 to 64 letters, digits, `_`, `-` or `.`.
  */
 export interface Databases {
   /**
@@ -55,8 +55,8 @@ export interface Databases {
   configure(name: string, change: Partial<DatabaseSettings>): Promise<void>;
 
   /**
-   * Renames a database. Later requests that use the old name are rejected. Renaming takes as long
-   * as `fork`.
+   * Renames a database. Later requests that use the old name are rejected. Renaming copies all
+   * data, so it can take a long time for a large database.
    *
    * @throws {QuorliteError} `unknown-database`, `name-taken`, and others
    *
@@ -100,7 +100,7 @@ export interface Databases {
   drop(name: string): Promise<void>;
 }
 
-/** The bytes of `source`. @throws {QuorliteError} `disk` when they cannot be read */
+/** Reads `source` in chunks. @throws {QuorliteError} `disk` if reading fails */
 export async function* piecesOf(source: DatabaseSource): AsyncGenerator<Uint8Array> {
   try {
     yield* typeof source === 'string' ? createReadStream(source) : source;

@@ -2,8 +2,8 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { Writable } from 'node:stream';
 
 /**
- * Bytes written between syncs. Unsynced data delays the sync of any other file on the same disk: by
- * 0.6 s for 600 MB.
+ * The file is synced each time this many bytes have been written. A large amount of unsynced data
+ * slows down the syncs of other files on the same disk. For example, 600 MB delayed them by 0.6 s.
  */
 const SYNC_EVERY_BYTES = 16_777_216;
 

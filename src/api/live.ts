@@ -13,12 +13,13 @@ export interface LiveOptions {
   readonly key?: readonly string[];
 }
 
-/** Adapts a port so that live queries can read rows and changes from it. */
+/** Adapts a database connection to the interface from which live queries read rows and changes. */
 export function sourceOf(port: Port): LiveSource<Bindings> {
   return {
     changes: (request) => port.changes({ ...request, signal: null }),
     read: async (sql, parameters, atLeastIndex): Promise<LiveRows> => {
-      // A local read is enough: `atLeastIndex` ensures that it includes the reported change.
+      // There is no need to ask the leader. With `atLeastIndex`, the node waits until it has
+      // applied the change that triggered this read.
       const options = { level: 'none', atLeastIndex } as const;
       const question = questionOf([new Sql(sql, parameters)], options, DEFAULTS);
       const { outcomes } = await port.query(question);

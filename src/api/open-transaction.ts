@@ -11,11 +11,12 @@ export const BEGIN: Statement = new Sql('BEGIN IMMEDIATE');
 export const COMMIT: Statement = new Sql('COMMIT');
 
 /** Errors that reject a request before it runs, and so leave the transaction unchanged. */
-const HARMLESS: ReadonlySet<string> = new Set(['invalid-request', 'too-large']);
+const REJECTED_BEFORE_RUNNING: ReadonlySet<string> = new Set(['invalid-request', 'too-large']);
 
 /**
- * An interactive transaction on a port. The first request begins it. Requests run one at a time,
- * and each carries the transaction name from the previous response.
+ * The client's side of a transaction that spans several requests. The first request begins the
+ * transaction. Requests run one at a time, because each must carry the transaction token that the
+ * previous response returned.
  */
 export class OpenTransaction {
   /** The error that aborted the transaction, or null. An aborted transaction is safe to retry. */
@@ -24,7 +25,7 @@ export class OpenTransaction {
   readonly #port: Port;
   readonly #defaults: Defaults;
   #state: 'new' | 'open' | 'ended' = 'new';
-  #name: string | null = null;
+  #token: string | null = null;
   /** Resolves when the latest request has settled. Never rejects. */
   #last: Promise<unknown> = Promise.resolve();
 
@@ -56,26 +57,31 @@ export class OpenTransaction {
     await this.#last;
   }
 
-  /** @throws {QuorliteError} `transaction-ended`, or `unknown-outcome` if it may have committed */
+  /**
+   * Waits for pending statements, then commits.
+   *
+   * @throws {QuorliteError} `transaction-ended` if the transaction was rolled back, or
+   *   `unknown-outcome` if it may have committed
+   */
   async commit(): Promise<void> {
     await this.#last;
     if (this.lost !== null) throw this.lost;
-    // `#name` is null if the transaction never began or a statement has already ended it.
-    if (this.#name === null || this.isReadOnly) this.abandon();
+    // There is no token if the transaction never began or a statement has already ended it.
+    if (this.#token === null || this.isReadOnly) this.abandon();
     else doneOf((await this.#send(this.#question([COMMIT], {}, false))).outcomes);
   }
 
   /** Rolls the transaction back without waiting for the result. */
   abandon(): void {
-    if (this.#name !== null) this.#port.abandon(this.#name);
-    this.#name = null;
+    if (this.#token !== null) this.#port.abandon(this.#token);
+    this.#token = null;
     this.#state = 'ended';
   }
 
   async #run(statements: readonly Statement[], options: ReadOptions): Promise<Answer> {
     if (this.lost !== null) throw this.lost;
     if (this.#state === 'ended') {
-      const text = 'Cannot continue: an earlier statement has ended the transaction';
+      const text = 'Cannot run the statement: an earlier statement has ended the transaction';
       throw new QuorliteError('transaction-ended', text);
     }
     const begins = this.#state === 'new' && !this.isReadOnly;
@@ -90,8 +96,8 @@ export class OpenTransaction {
     mayStayOpen: boolean,
   ): Question {
     const question = questionOf(statements, options, this.#defaults);
-    // No abort signal: a request must finish before the next one can be sent.
-    return { ...question, signal: null, transaction: this.#name, mayStayOpen };
+    // Never abort the request, because the next request needs the token in its response.
+    return { ...question, signal: null, transaction: this.#token, mayStayOpen };
   }
 
   async #send(question: Question): Promise<Answer> {
@@ -100,12 +106,12 @@ export class OpenTransaction {
       const answer = await (this.isReadOnly
         ? this.#port.query(question)
         : this.#port.execute(question));
-      this.#name = answer.transaction;
+      this.#token = answer.transaction;
       this.#state = answer.transaction === null ? 'ended' : 'open';
       return answer;
     } catch (cause) {
       const error = QuorliteError.from(cause, 'transaction-ended');
-      if (HARMLESS.has(error.code)) throw error;
+      if (REJECTED_BEFORE_RUNNING.has(error.code)) throw error;
       this.abandon();
       if (isCommit && error.code === 'unknown-outcome') throw error;
       this.lost = ended(error.message, error);

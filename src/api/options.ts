@@ -2,7 +2,10 @@ import type { ReadLevel } from '../base/read-level.ts';
 import type { Statement } from '../command/command.ts';
 import type { Question } from './port.ts';
 
-/** The type of integers. Mode `number` returns bigints only beyond 2^53; mode `bigint` always. */
+/**
+ * How SQLite integers are returned. With `number`, they are numbers, except for those too large to
+ * be exact (from 2^53), which are bigints. With `bigint`, all are bigints.
+ */
 export type Integers = 'number' | 'bigint';
 
 /** Options that every call accepts. */
@@ -14,9 +17,10 @@ export interface CallOptions {
   /** How integers are returned. Default: the value that the database was opened with. */
   readonly integers?: Integers;
   /**
-   * When a write is acknowledged under chain replication. `tail` (default): after the commit.
-   * `head`: once the first node of the chain has it on disk. The write is then lost if that node
-   * fails at that moment, and reads may not see it yet.
+   * Selects when a write is acknowledged under chain replication. With `tail` (default), that is
+   * after the commit. With `head`, it is as soon as the first node of the chain has the write on
+   * disk. Reads may not see such a write yet, and it is lost if that node fails before passing it
+   * on.
    */
   readonly acknowledge?: 'head' | 'tail';
 }

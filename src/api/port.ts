@@ -8,7 +8,7 @@ import type { Databases } from './databases.ts';
 import type { Users } from './users.ts';
 import type { Value } from './value.ts';
 
-/** A request with all defaults filled in. */
+/** A request to run SQL statements, with all defaults filled in. */
 export interface Question {
   readonly statements: readonly Statement[];
   /** If true, the first error rolls back all statements. Otherwise they are independent. */
@@ -21,12 +21,12 @@ export interface Question {
   readonly atLeastIndex: number;
   /** With level `none`: maximum time since the last contact with a leader. 0 means no limit. */
   readonly maxStalenessMs: number;
-  /** See `ReadOptions.maxLag`. */
+  /** With level `none`: the result may be at most this many committed log entries behind. */
   readonly maxLag?: number | undefined;
   readonly acknowledge?: 'head' | 'tail' | undefined;
   /** Cancels a read, or stops waiting for a write. */
   readonly signal: AbortSignal | null;
-  /** Name of the transaction to continue, from the previous response, or null. */
+  /** To continue an open transaction, the token from the previous response. Otherwise null. */
   readonly transaction: string | null;
   /** Whether a transaction may remain open after this request. */
   readonly mayStayOpen: boolean;
@@ -61,9 +61,9 @@ export const SKIPPED: Outcome = {
 /** The response to a request. */
 export interface Answer {
   readonly outcomes: readonly Outcome[];
-  /** The log index that the response reflects, or 0 if unknown. */
+  /** Index of the newest log entry whose changes the results include, or 0 if unknown. */
   readonly index: number;
-  /** Name of the transaction that remains open, or null. */
+  /** The token with which the next request continues the transaction. Null if none is open. */
   readonly transaction: string | null;
 }
 
@@ -77,8 +77,9 @@ export interface Port {
   /** Runs statements that may write. */
   execute(question: Question): Promise<Answer>;
   /**
-   * Runs statements at the requested read level. If any of them writes, all run as in `execute`. A
-   * transaction begun by `query` is read-only, so a write in it is an error.
+   * Runs statements at the requested read consistency level. If any statement writes, the whole
+   * request is passed to `execute`. A transaction begun by `query` is read-only, so a write inside
+   * it is an error.
    */
   query(question: Question): Promise<Answer>;
   /**
@@ -96,7 +97,10 @@ export interface Port {
   readonly databases: Databases;
   readonly users: Users;
 
-  /** Returns a port to another database, valid until this port closes. Its `close` is a no-op. */
+  /**
+   * Returns a `Port` for another database of the cluster. It shares the resources of this port, so
+   * it works until this port is closed, and its own `close` does nothing.
+   */
   database(name: string): Port;
 
   close(): Promise<void>;

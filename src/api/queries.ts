@@ -3,18 +3,18 @@ import type { AnyRow, Result } from './result.ts';
 import { Sql, sql, type TemplateValue } from './sql.ts';
 import type { Bindings } from './value.ts';
 
-/** One statement, and how it is to be run. */
-export interface Asked {
+/** The parsed arguments of a call to `execute`, `query` or `get`. */
+export interface QueryCall {
   readonly how: 'execute' | 'query';
   readonly statement: Sql;
   readonly options: ReadOptions;
 }
 
-/** Runs the statement in a query method's arguments (see `askedOf`). Rejects on any error. */
-export type Ask = (how: Asked['how'], given: Given) => Promise<Result>;
+/** Takes the arguments of a query method and runs their statement. Rejects on any error. */
+export type RunQuery = (how: QueryCall['how'], given: QueryArguments) => Promise<Result>;
 
 /** Arguments of a query method: a tagged template, an `sql` value, or SQL text with parameters. */
-export type Given<Options = ReadOptions> =
+export type QueryArguments<Options = ReadOptions> =
   | readonly [strings: TemplateStringsArray, ...values: readonly TemplateValue[]]
   | readonly [statement: Sql, options?: Options]
   | readonly [text: string, parameters?: Bindings, options?: Options];
@@ -26,10 +26,10 @@ export type Given<Options = ReadOptions> =
  * In a template, each `${…}` is bound as a parameter, which prevents SQL injection.
  */
 export class Queries {
-  readonly #ask: Ask;
+  readonly #run: RunQuery;
 
-  constructor(ask: Ask) {
-    this.#ask = ask;
+  constructor(run: RunQuery) {
+    this.#run = run;
   }
 
   /**
@@ -42,12 +42,13 @@ export class Queries {
    * const { lastInsertRowid } = await db.execute`INSERT INTO city (name) VALUES (${'Oslo'})`;
    * await db.execute('UPDATE city SET population = ? WHERE id = ?', [709_000, lastInsertRowid]);
    */
-  execute<Row = AnyRow>(...given: Given<CallOptions>): Promise<Result<Row>> {
-    return this.#ask('execute', given) as Promise<Result<Row>>;
+  execute<Row = AnyRow>(...given: QueryArguments<CallOptions>): Promise<Result<Row>> {
+    return this.#run('execute', given) as Promise<Result<Row>>;
   }
 
   /**
-   * Returns the rows of a statement. A write, such as one with RETURNING, runs as a normal write.
+   * Runs a statement and returns its rows. The statement may also write, as in `INSERT …
+   * RETURNING`. It is then replicated like any other write.
    *
    * @throws {StatementError} if SQLite rejects the statement
    *
@@ -59,8 +60,8 @@ export class Queries {
    * const cities = await db.query<City>`SELECT id, name FROM city WHERE name > ${'M'}`;
    * const all = await db.query<City>('SELECT id, name FROM city', [], { level: 'linearizable' });
    */
-  async query<Row = AnyRow>(...given: Given): Promise<Row[]> {
-    const { rows } = await this.#ask('query', given);
+  async query<Row = AnyRow>(...given: QueryArguments): Promise<Row[]> {
+    const { rows } = await this.#run('query', given);
     return rows as Row[];
   }
 
@@ -72,8 +73,8 @@ export class Queries {
    * @example
    * const city = await db.get<{ name: string }>`SELECT name FROM city WHERE id = ${1}`;
    */
-  async get<Row = AnyRow>(...given: Given): Promise<Row | undefined> {
-    const { rows } = await this.#ask('query', given);
+  async get<Row = AnyRow>(...given: QueryArguments): Promise<Row | undefined> {
+    const { rows } = await this.#run('query', given);
     return rows[0] as Row | undefined;
   }
 }
@@ -83,7 +84,7 @@ export class Queries {
  *
  * @throws {QuorliteError} `invalid-request` when a value cannot be stored
  */
-export function askedOf(how: Asked['how'], given: Given): Asked {
+export function parseQueryCall(how: QueryCall['how'], given: QueryArguments): QueryCall {
   const [first] = given;
   if (typeof first === 'string') {
     const [, bindings, options = {}] = given as [string, Bindings?, ReadOptions?];

@@ -14,7 +14,7 @@ async function open(): Promise<{ db: Quorlite; port: SqlitePort }> {
   return { db, port };
 }
 
-test('statements are templates, sql values, or texts with parameters', async () => {
+test('a statement can be a tagged template, an Sql object, or SQL with parameters', async () => {
   const { db } = await open();
   await db.execute`INSERT INTO city (name) VALUES (${'Oslo'})`;
   await db.execute(sql`INSERT INTO city (name) VALUES (${'Bergen'})`);

@@ -10,7 +10,7 @@ import type { Databases } from './databases.ts';
 import { type LiveOptions, sourceOf } from './live.ts';
 import { type CallOptions, type Defaults, questionOf } from './options.ts';
 import type { Answer, Port, Question } from './port.ts';
-import { askedOf, type Given, Queries } from './queries.ts';
+import { parseQueryCall, type QueryArguments, Queries } from './queries.ts';
 import { type AnyRow, type Result, resultsOf, rowsOf } from './result.ts';
 import { saveBackup, type SavedBackup } from './save-backup.ts';
 import { Sql } from './sql.ts';
@@ -27,7 +27,7 @@ import type { Bindings } from './value.ts';
 export type BatchStatement = string | readonly [text: string, parameters: Bindings] | Sql;
 
 /** The default time limit for a streamed read: one hour. */
-const STREAM_MS = 3_600_000;
+const STREAM_TIMEOUT_MS = 3_600_000;
 
 /** The internal components of a `Quorlite` instance. */
 export interface Parts {
@@ -58,7 +58,7 @@ export class Quorlite extends Queries implements AsyncDisposable {
   /** Applications call `open` or `connect` instead. */
   constructor(port: Port, defaults: Defaults) {
     super(async (how, given) => {
-      const { statement, options } = askedOf(how, given);
+      const { statement, options } = parseQueryCall(how, given);
       const answer = await ask(port, how, questionOf([statement], options, defaults));
       return resultsOf(answer)[0] as Result;
     });
@@ -70,9 +70,9 @@ export class Quorlite extends Queries implements AsyncDisposable {
   }
 
   /**
-   * Returns a handle to another database of the cluster, with the same options. The handle is valid
-   * until this database is closed, and its own `close` does nothing. If the database does not
-   * exist, the first call on the handle fails.
+   * Returns a handle to another database of the cluster, with the same options. The new handle
+   * works until the original handle is closed. Closing the new handle does nothing. If the database
+   * does not exist, the error is reported when the handle is first used.
    *
    * @example
    * const shop = db.database('shop');
@@ -116,9 +116,9 @@ export class Quorlite extends Queries implements AsyncDisposable {
   }
 
   /**
-   * Yields the rows of a query of any size, keeping only a few in memory. All rows come from one
-   * snapshot of the database. The levels `weak` and `strong` are treated as `linearizable`, so that
-   * this node can serve the read.
+   * Yields the rows of a query, keeping only a few in memory however large the result is. All rows
+   * come from one snapshot of the database. The read levels `weak` and `strong` would require the
+   * leader to run the query, so they are replaced by `linearizable`, which any node can serve.
    *
    * @throws {StatementError} if the statement fails, before or after the first row
    *
@@ -128,11 +128,11 @@ export class Quorlite extends Queries implements AsyncDisposable {
    *   largest = Math.max(largest, city.population);
    * }
    */
-  async *stream<Row = AnyRow>(...given: Given): AsyncGenerator<Row, void, undefined> {
-    const { statement, options } = askedOf('query', given);
+  async *stream<Row = AnyRow>(...given: QueryArguments): AsyncGenerator<Row, void, undefined> {
+    const { statement, options } = parseQueryCall('query', given);
     const question = questionOf([statement], options, {
       ...this.#defaults,
-      timeoutMs: STREAM_MS,
+      timeoutMs: STREAM_TIMEOUT_MS,
     });
     for await (const outcome of this.#port.stream(question)) {
       if (outcome.kind === 'error') throw new StatementError(outcome.message, outcome.code, 0);
@@ -144,7 +144,7 @@ export class Quorlite extends Queries implements AsyncDisposable {
    * Runs `run` in a transaction: commits when it resolves, and rolls back when it rejects. The
    * transaction blocks other writes, so avoid slow work in `run`.
    *
-   * @throws any error of `run`, or {QuorliteError} `transaction-ended` if the transaction was
+   * @throws whatever `run` throws, or {QuorliteError} `transaction-ended` if the transaction was
    *   aborted, or `unknown-outcome` if it is unknown whether the commit succeeded
    *
    * @example
@@ -170,7 +170,7 @@ export class Quorlite extends Queries implements AsyncDisposable {
    */
   async backup(file: string, options: BackupOptions = {}): Promise<SavedBackup> {
     if (existsSync(file))
-      throw new QuorliteError('disk', `Cannot write the backup: ${file} exists already`);
+      throw new QuorliteError('disk', `Cannot write the backup: ${file} already exists`);
     return saveBackup(this.#port, backupOf(options, this.#defaults.timeoutMs), file);
   }
 
@@ -213,12 +213,12 @@ export class Quorlite extends Queries implements AsyncDisposable {
     this.#live ??= new LiveQueries(sourceOf(this.#port));
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     const end = this.#live.add({ sql, parameters, key, onChange, onError: reject });
-    const leave = (): void => {
+    const stop = (): void => {
       end();
       resolve();
     };
-    if (signal?.aborted === true) leave();
-    else signal?.addEventListener('abort', leave, { once: true });
+    if (signal?.aborted === true) stop();
+    else signal?.addEventListener('abort', stop, { once: true });
     return promise;
   }
 

@@ -3,13 +3,14 @@ import { randomUUID } from 'node:crypto';
 import { QuorliteError } from '../base/errors.ts';
 import type { RequestKey } from '../command/request-key.ts';
 
-/** A client's identity, and its requests that may still be retried. */
-interface Name {
+/** A client session: its random id, and its requests that may still be retried. */
+interface Session {
   readonly client: string;
+  /** A log index that was already committed when the session began. */
   readonly since: number;
-  /** The number of the next request. */
+  /** The sequence number of the next request. */
   next: number;
-  /** Numbers of the pending requests, in ascending order. */
+  /** Sequence numbers of the pending requests, in ascending order. */
   readonly open: Set<number>;
 }
 
@@ -19,29 +20,32 @@ interface Name {
  */
 export class RequestNames {
   readonly #newestIndex: () => Promise<number>;
-  #name = newName(0);
+  #session = newSession(0);
 
   /** `newestIndex` returns the index of a recently committed log entry. */
   constructor(newestIndex: () => Promise<number>) {
     this.#newestIndex = newestIndex;
   }
 
-  /** Calls `send` with a new key. Retries under a new client name if the old one has expired. */
+  /**
+   * Calls `send` with a new idempotency key. If the cluster reports that this client's session has
+   * expired, starts a new session and calls `send` again.
+   */
   async send<T>(send: (key: RequestKey) => Promise<T>): Promise<T> {
     for (;;) {
-      const name = this.#name;
-      const { client, since, open } = name;
-      const number = name.next++;
+      const session = this.#session;
+      const { client, since, open } = session;
+      const number = session.next++;
       open.add(number);
       const [received = number] = open;
       try {
         return await send({ client, number, received, since, digest: '' });
       } catch (error) {
         if (!(error instanceof QuorliteError && error.code === 'forgotten')) throw error;
-        // The request did not run, so retry it under a new client name. Nodes accept that name only
-        // if its starting log index (`since`) is newer than those of the expired clients.
+        // The session has expired and the request did not run, so retry it in a new session. The
+        // new session needs a recent log index, by which nodes tell it apart from expired ones.
         const index = await this.#newestIndex();
-        if (name === this.#name) this.#name = newName(index);
+        if (session === this.#session) this.#session = newSession(index);
       } finally {
         open.delete(number);
       }
@@ -49,7 +53,10 @@ export class RequestNames {
   }
 }
 
-/** Creates a client name. It is stored in every log entry, so it has only 60 random bits. */
-function newName(since: number): Name {
+/**
+ * Creates a session. Its id is kept short (60 random bits) because every write stores it in the
+ * replicated log.
+ */
+function newSession(since: number): Session {
   return { client: randomUUID().slice(0, 18), since, next: 0, open: new Set() };
 }

@@ -11,18 +11,21 @@ export interface Result<Row = AnyRow> {
   readonly rows: Row[];
   /** Number of rows inserted, updated or deleted, excluding changes made by triggers. */
   readonly rowsAffected: number;
-  /** The rowid of the last INSERT; a bigint where a number would not be exact. */
+  /** The rowid of the last INSERT. It is a bigint if it is too large for a number. */
   readonly lastInsertRowid: number | bigint;
-  /** The log index that this result reflects, for use as `atLeastIndex`. 0 if unknown. */
+  /**
+   * Index of the newest log entry whose changes this result includes, or 0 if unknown. Pass it as
+   * `atLeastIndex` to make a later read at least as up to date.
+   */
   readonly index: number;
 }
 
-/** The result of a successful statement, as the port returns it. */
+/** The raw result of a successful statement, before its rows are converted to objects. */
 export type Done = Extract<Outcome, { kind: 'done' }>;
 
 /**
- * Returns the statement results. `before` is the number of leading results to omit, which belong to
- * internal statements such as BEGIN.
+ * Checks that all statements succeeded, and returns their results. Omits the first `before`
+ * results, which belong to statements that the library added, such as BEGIN.
  *
  * @throws {StatementError} for the first failed statement, even an internal one
  */

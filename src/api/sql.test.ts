@@ -20,7 +20,7 @@ test('sql inlines nested fragments and keeps their parameters in order', () => {
   assert.deepEqual(positional, [1n, 2n, 3n, 4n]);
 });
 
-test('sql refuses values in quotes and comments, where they would be text', () => {
+test('sql rejects a value that is interpolated inside quotes or a comment', () => {
   const refused = { code: 'invalid-request', message: /in quotes or in a comment/ };
   const value: TemplateValue = 'x';
   assert.throws(() => sql`SELECT '${value}'`, refused);
@@ -35,7 +35,7 @@ test('sql refuses values in quotes and comments, where they would be text', () =
   );
 });
 
-test('a statement takes named values with or without their prefix', () => {
+test('parameter names are accepted with or without a prefix such as $', () => {
   assert.deepEqual(new Sql('SELECT :a, $b', { a: 1, $b: null }).named, [
     ['a', 1n],
     ['b', null],

@@ -46,30 +46,36 @@ export function sql(strings: TemplateStringsArray, ...values: readonly TemplateV
     const part = value instanceof Sql ? value : null;
     if (part === null) parameters.push(toStored(value as Parameter));
     else parameters.push(...part.positional);
-    joined += (part?.sql ?? PLACE) + (strings[at + 1] ?? '');
+    joined += (part?.sql ?? PLACEHOLDER) + (strings[at + 1] ?? '');
   });
   return new Sql(joined, parameters);
 }
 
-/** The space prevents a following digit from being read as a parameter number, as in `?1`. */
-const PLACE = '? ';
+/**
+ * The placeholder for a value. The space keeps a digit that follows in the template from being read
+ * as a parameter number, as in `?1`.
+ */
+const PLACEHOLDER = '? ';
 
 function textOf(strings: TemplateStringsArray): string {
   let text = texts.get(strings);
   if (text === undefined) {
     refuseQuoted(strings);
-    text = strings.join(PLACE);
+    text = strings.join(PLACEHOLDER);
     texts.set(strings, text);
   }
   return text;
 }
 
-/** Rejects a value inside quotes or a comment: its `?` would be ignored, shifting later values. */
+/**
+ * Throws if a template has a `${…}` inside SQL quotes or a comment. SQLite would not see a
+ * placeholder there, so the later values would be bound to the wrong parameters.
+ */
 function refuseQuoted(strings: readonly string[]): void {
   const splitter = new StatementSplitter();
   for (const before of strings.slice(0, -1)) {
     splitter.push(before);
-    splitter.push(PLACE);
+    splitter.push(PLACEHOLDER);
     const inside = splitter.pending();
     if (inside === 'string' || inside === 'name' || inside === 'comment') {
       const text = `Cannot bind the value after ${JSON.stringify(before.slice(-20))}`;

@@ -6,7 +6,10 @@ import type { Condition, Statement } from '../command/command.ts';
 import { type Answer, type Outcome, type Port, type Question, SKIPPED } from './port.ts';
 import type { Value } from './value.ts';
 
-/** A `Port` backed by an in-memory database, with the transaction behavior of a cluster. */
+/**
+ * A test double for `Port`. It runs statements on an in-memory SQLite database, and handles
+ * transactions the way a cluster does.
+ */
 export class SqlitePort implements Port {
   index = 0;
   readonly cluster: Port['cluster'];
@@ -18,7 +21,7 @@ export class SqlitePort implements Port {
   last: Question | null = null;
   /** Errors to inject into the next requests, one each. Null lets a request succeed. */
   readonly failures: (QuorliteError | null)[] = [];
-  /** A statement that always fails. */
+  /** If set, any statement with exactly this SQL text fails. */
   refused: string | null = null;
   /** If set, the next request waits for this promise. */
   gate: Promise<unknown> | null = null;
@@ -128,10 +131,10 @@ export class SqlitePort implements Port {
   }
 }
 
-/** Whether all statements that `condition` names were successful. */
+/** Whether the statement that `condition` refers to succeeded. True if there is no condition. */
 function meets(condition: Condition | undefined, outcomes: readonly Outcome[]): boolean {
   if (condition === undefined) return true;
-  assert(condition.kind === 'ok', () => `Conditions of the kind ${condition.kind} are not known`);
+  assert(condition.kind === 'ok', () => `Unsupported condition kind: ${condition.kind}`);
   const outcome = outcomes[condition.step];
   return outcome?.kind === 'done' && outcome !== SKIPPED;
 }

@@ -2,7 +2,10 @@ import { QuorliteError } from '../base/errors.ts';
 
 /** A statement failed in SQLite or exceeded a limit. It made no changes. */
 export class StatementError extends QuorliteError {
-  /** SQLite's error name, such as `SQLITE_CONSTRAINT_UNIQUE`. Null for a quorlite limit. */
+  /**
+   * SQLite's error name, such as `SQLITE_CONSTRAINT_UNIQUE`. Null if the error came from quorlite,
+   * for example because the statement exceeded a limit.
+   */
   readonly sqliteCode: string | null;
   /** Zero-based position of the failed statement in its batch. */
   readonly statement: number;

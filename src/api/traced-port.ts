@@ -9,8 +9,9 @@ import type { Databases } from './databases.ts';
 import type { Answer, Outcome, Port, Question } from './port.ts';
 import type { Users } from './users.ts';
 
-/** Length limits for span attributes. OpenTelemetry allows 255 characters for the summary. */
+/** Maximum length of the SQL text that a span records. */
 const TEXT_LENGTH_MAX = 4096;
+/** OpenTelemetry limits the `db.query.summary` attribute to this length. */
 const SUMMARY_LENGTH_MAX = 255;
 
 /** Matches string, blob and number literals, but not digits at the end of an identifier. */
@@ -22,7 +23,10 @@ export function traced(port: Port, database: string): Port {
   return tracer === null ? port : new TracedPort(port, { tracer, database });
 }
 
-/** https://opentelemetry.io/docs/specs/semconv/database/database-spans */
+/**
+ * Records a span for each SQL request, following OpenTelemetry's conventions for databases:
+ * https://opentelemetry.io/docs/specs/semconv/database/database-spans
+ */
 class TracedPort implements Port {
   readonly cluster: Cluster;
   readonly databases: Databases;
@@ -127,7 +131,10 @@ function operationOf({ sql }: Statement): string {
   return /^\s*([a-z]+)/i.exec(sql)?.[1]?.toUpperCase() ?? 'SQL';
 }
 
-/** Returns the SQL text for a span. In a statement without parameters, literals become `?`. */
+/**
+ * Returns the SQL text to record in a span. A statement without parameters may have sensitive
+ * values in its literals, so these are replaced by `?`.
+ */
 function textOf({ sql, positional, named }: Statement): string {
   const hasParameters = positional.length + named.length > 0;
   return hasParameters ? sql : sql.slice(0, TEXT_LENGTH_MAX).replaceAll(LITERALS, '?');

@@ -7,7 +7,7 @@ import { Quorlite } from './quorlite.ts';
 import { SqlitePort } from './sqlite-port.suite.ts';
 import type { Transaction } from './transaction.ts';
 
-const OVER = { code: 'transaction-ended' };
+const ENDED = { code: 'transaction-ended' };
 
 interface Opened {
   readonly db: Quorlite;
@@ -32,7 +32,7 @@ function insert(tx: Transaction, name: string): Promise<unknown> {
   return tx.execute`INSERT INTO t VALUES (${name})`;
 }
 
-test('transaction() commits what its callback did, in three requests', async () => {
+test('transaction() sends BEGIN with the first statement, and commits at the end', async () => {
   const { db, port, names } = await open();
   const seen = await db.transaction(async (tx) => {
     await insert(tx, 'a');
@@ -167,14 +167,14 @@ test('an aborted transaction rejects even if the callback catches the error', as
   port.failures.push(null, new QuorliteError('unknown-outcome', 'the leader did not answer'));
   const result = db.transaction(async (tx) => {
     await insert(tx, 'a');
-    await assert.rejects(insert(tx, 'b'), OVER);
-    await assert.rejects(insert(tx, 'c'), OVER);
+    await assert.rejects(insert(tx, 'b'), ENDED);
+    await assert.rejects(insert(tx, 'c'), ENDED);
   });
-  await assert.rejects(result, { ...OVER, message: /was rolled back: the leader did not/ });
+  await assert.rejects(result, { ...ENDED, message: /was rolled back: the leader did not/ });
   assert.deepEqual(await names(), []);
 });
 
-test('retries runs the callback again when the transaction was lost, not otherwise', async () => {
+test('the retries option repeats an aborted transaction, but not after a SQL error', async () => {
   const { db, port, names } = await open();
   const lost = new QuorliteError('transaction-ended', 'the leader changed');
   port.failures.push(lost, null, null, lost);
@@ -214,7 +214,7 @@ test('statements fail after an explicit ROLLBACK has ended the transaction', asy
     await tx.execute`ROLLBACK`;
     await insert(tx, 'b');
   });
-  await assert.rejects(result, { ...OVER, message: /statement has ended the transaction/ });
+  await assert.rejects(result, { ...ENDED, message: /statement has ended the transaction/ });
   assert.deepEqual(await names(), []);
 });
 

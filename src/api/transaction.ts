@@ -3,11 +3,11 @@ import { abortable } from './abortable.ts';
 import { OpenTransaction } from './open-transaction.ts';
 import type { Defaults } from './options.ts';
 import type { Port } from './port.ts';
-import { type Asked, askedOf, type Given, Queries } from './queries.ts';
+import { type QueryCall, parseQueryCall, type QueryArguments, Queries } from './queries.ts';
 import { type Result, resultsOf } from './result.ts';
 import { Sql } from './sql.ts';
 
-/** How a transaction is run. */
+/** Options for a transaction. */
 export interface TransactionOptions {
   /** A read-only transaction sees one snapshot and does not block writers. Default false. */
   readonly readOnly?: boolean;
@@ -57,7 +57,8 @@ export class Transaction extends Queries {
 /**
  * Runs `run` in a transaction: commits when it resolves, rolls back when it rejects.
  *
- * @throws any error of `run`, or {QuorliteError} `transaction-ended` if the transaction was aborted
+ * @throws whatever `run` throws, or {QuorliteError} `transaction-ended` if the transaction was
+ *   aborted
  */
 export async function runTransaction<T>(
   run: TransactionCallback<T>,
@@ -65,7 +66,7 @@ export async function runTransaction<T>(
   { port, defaults }: { readonly port: Port; readonly defaults: Defaults },
 ): Promise<T> {
   const { readOnly = false, retries = 0, signal = null } = options;
-  for (let left = retries; ; left--) {
+  for (let retriesLeft = retries; ; retriesLeft--) {
     signal?.throwIfAborted();
     const open = new OpenTransaction(port, defaults, readOnly);
     const scope = new Scope(open, 0, signal);
@@ -77,19 +78,19 @@ export async function runTransaction<T>(
     } catch (error) {
       open.abandon();
       if (open.lost === null) throw error;
-      if (left <= 0) throw open.lost;
+      if (retriesLeft <= 0) throw open.lost;
     }
   }
 }
 
-/** A transaction, or a savepoint in it, for as long as its callback runs. */
+/** Tracks the statements of one transaction callback. Each nested transaction has its own scope. */
 class Scope {
   readonly #open: OpenTransaction;
   readonly #depth: number;
   readonly #signal: AbortSignal | null;
   #isOver = false;
   /** Resolves when the running nested transaction ends. Never rejects. */
-  #part: Promise<unknown> | null = null;
+  #nested: Promise<unknown> | null = null;
   /** The error of a statement that the callback did not await. */
   #failure: Error | null = null;
 
@@ -99,16 +100,16 @@ class Scope {
     this.#signal = signal;
   }
 
-  async ask(how: Asked['how'], given: Given): Promise<Result> {
-    const asked = askedOf(how, given);
+  async ask(how: QueryCall['how'], given: QueryArguments): Promise<Result> {
+    const call = parseQueryCall(how, given);
     this.#check();
     const answer = await abortable(() => {
-      const asking = this.#open.ask([asked.statement], asked.options);
-      asking.catch((error: unknown) => {
+      const pending = this.#open.ask([call.statement], call.options);
+      pending.catch((error: unknown) => {
         if (this.#isOver) this.#failure ??= error as Error;
       });
-      return asking;
-    }, asked.options.signal ?? this.#signal);
+      return pending;
+    }, call.options.signal ?? this.#signal);
     return resultsOf(answer)[0] as Result;
   }
 
@@ -119,7 +120,7 @@ class Scope {
       value = await run(new Transaction(this));
     } finally {
       this.#isOver = true;
-      await this.#part;
+      await this.#nested;
       await this.#open.idle();
     }
     if (this.#failure !== null) throw this.#failure;
@@ -129,13 +130,13 @@ class Scope {
   async inner<T>(run: TransactionCallback<T>): Promise<T> {
     this.#check();
     const result = this.#savepoint(run);
-    this.#part = result.catch((error: unknown) => {
+    this.#nested = result.catch((error: unknown) => {
       if (this.#isOver) this.#failure ??= error as Error;
     });
     try {
       return await result;
     } finally {
-      this.#part = null;
+      this.#nested = null;
     }
   }
 
@@ -163,11 +164,12 @@ class Scope {
 
   #check(): void {
     if (this.#isOver) {
-      const text = 'Cannot use a transaction after its callback has ended: await every statement';
+      const text = 'Cannot use a transaction after its callback has ended. Await every statement';
       throw new QuorliteError('invalid-request', text);
     }
-    if (this.#part !== null) {
-      const text = 'Cannot use a transaction while a nested transaction is open: await that first';
+    if (this.#nested !== null) {
+      const text =
+        'Cannot use a transaction while a nested transaction is open. Await the nested one first';
       throw new QuorliteError('invalid-request', text);
     }
   }

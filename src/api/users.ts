@@ -20,7 +20,10 @@ export interface UserFields {
   readonly password?: string | null;
   /** Permissions that apply to every database and to the cluster. */
   readonly perms?: readonly Permission[] | null;
-  /** Rights per database name. A list replaces all existing rights on that database. */
+  /**
+   * The user's rights, keyed by database name. If a value is a list of permissions, it replaces all
+   * existing rights on that database.
+   */
   readonly databases?: Readonly<Record<string, DatabaseRights | null>> | null;
 }
 
@@ -74,7 +77,9 @@ export interface Users {
   remove(name: string): Promise<void>;
 
   /**
-   * Creates and returns a token to use instead of a password. It cannot be retrieved later.
+   * Creates an access token that the user `name` can use instead of a password. The argument
+   * `token` is a name for the new token. Returns the secret token itself, which cannot be retrieved
+   * later.
    *
    * @throws {QuorliteError} `name-taken` if the user already has a token with this name
    *

@@ -3,7 +3,7 @@ import type { Send, Task } from './sender.ts';
 /** A member of the cluster. */
 export interface NodeInfo {
   readonly id: string;
-  /** Base URL of its HTTP API; empty when not known. */
+  /** Base URL of the node's HTTP API. Empty if unknown. */
   readonly url: string;
   readonly peerAddress: string;
   readonly version: string;
@@ -35,7 +35,7 @@ export interface Reaped {
   readonly wals_checkpointed: number;
 }
 
-/** How the content of the nodes is compared. */
+/** Options for checking that all nodes have the same data. */
 export interface VerifyOptions {
   readonly timeoutMs?: number;
   /** Make every node read its whole database from disk, instead of comparing existing digests. */
@@ -62,7 +62,10 @@ export class Administration {
     return this.#ask({ target });
   }
 
-  /** Compacts the node's log, keeping `trailing` entries, or the configured number if null. */
+  /**
+   * Compacts the node's replicated log. `trailing` is the number of recent entries to keep. If it
+   * is null, the node uses its own setting.
+   */
   async snapshot(trailing: number | null): Promise<void> {
     const target = trailing === null ? '/snapshot' : `/snapshot?trailing_logs=${trailing}`;
     await this.#ask({ method: 'POST', target, usesFullTimeout: true });
@@ -80,7 +83,7 @@ export class Administration {
     return (document as { readonly nodes: readonly NodeDocument[] }).nodes.map(toNode);
   }
 
-  /** Compares the content of all nodes at one index of the log. */
+  /** Returns a hash of each node's database, all taken at the same log index. */
   async verify({ full = false, timeoutMs = TIMEOUT_MS }: VerifyOptions): Promise<Verification> {
     const target = `/verify?timeout=${timeoutMs}ms${full ? '&full' : ''}`;
     const document = await this.#ask({ method: 'POST', target, timeoutMs, usesFullTimeout: true });
@@ -88,20 +91,23 @@ export class Administration {
     return { index, nodes: nodes.map(({ api_addr: url, ...node }) => ({ ...node, url })) };
   }
 
-  /** Removes a member; a second removal changes nothing. */
+  /** Removes a node from the cluster. Does nothing if it has already been removed. */
   async remove(id: string): Promise<void> {
     await this.#ask({ method: 'DELETE', target: '/remove', body: JSON.stringify({ id }) });
   }
 
-  /** Transfers leadership to the node `to`, or to the best candidate, and waits for that. */
+  /**
+   * Transfers leadership to the node whose id is `to`, and waits until the transfer is complete. If
+   * `to` is null, the current leader chooses its successor.
+   */
   async transferLeadership(to: string | null): Promise<void> {
     const body = to === null ? null : JSON.stringify({ id: to });
     await this.#ask({ method: 'POST', target: '/leader?wait', body });
   }
 
   async #ask(task: Partial<Task> & Pick<Task, 'target'>): Promise<unknown> {
-    const usual = { method: 'GET', body: null, timeoutMs: TIMEOUT_MS, signal: null } as const;
-    const { text } = await this.#send({ ...usual, ...task });
+    const defaults = { method: 'GET', body: null, timeoutMs: TIMEOUT_MS, signal: null } as const;
+    const { text } = await this.#send({ ...defaults, ...task });
     return text === '' ? null : (JSON.parse(text) as unknown);
   }
 }

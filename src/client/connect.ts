@@ -27,7 +27,7 @@ const SENDER_DEFAULTS = { discover: true, connectTimeoutMs: 2_000, socketsMax: 6
  * Connects to a remote cluster. Nothing is sent before the first call. Calls go to the leader and
  * are retried on another node if there is no response. A retried write is executed only once.
  *
- * @throws {QuorliteError} `configuration` when an address of a node cannot be used
+ * @throws {QuorliteError} `configuration` if a node address is invalid
  *
  * @example
  * await using remote = connect({ nodes: ['http://127.0.0.1:4001', 'http://127.0.0.1:4003'] });
@@ -35,7 +35,7 @@ const SENDER_DEFAULTS = { discover: true, connectTimeoutMs: 2_000, socketsMax: 6
  * const cities = await remote.query<{ name: string }>`SELECT name FROM city`;
  */
 export function connect(given: ConnectOptions): Quorlite {
-  // Skip undefined options, such as those read from an unset environment variable.
+  // Drop undefined options (such as unset environment variables), so that the defaults apply.
   const defined = Object.entries(given).filter(([, value]) => value !== undefined);
   const options: ConnectOptions = { ...Object.fromEntries(defined), nodes: given.nodes };
   const { timeoutMs, integers, level } = { ...DEFAULTS, ...options };
@@ -43,7 +43,7 @@ export function connect(given: ConnectOptions): Quorlite {
   return new Quorlite(port, { timeoutMs, integers, level });
 }
 
-/** Creates the HTTP port that `connect` uses. */
+/** Creates the low-level HTTP client that `connect` wraps. */
 export function portTo(options: ConnectOptions): HttpPort {
   const sender = new Sender({ ...SENDER_DEFAULTS, ...options });
   const close = (): void => {

@@ -14,7 +14,7 @@ const TLS = { cert: node, key: node };
 const ANN = { user: 'ann', password: 's:3cret%' };
 const BASIC = `Basic ${Buffer.from('ann:s:3cret%').toString('base64')}`;
 
-/** Returns a server script that lists `urls` in response to `/nodes`. */
+/** Returns a request handler for `FakeServer` that lists `urls` in response to `/nodes`. */
 function nodesAre(urls: readonly string[]): (seen: Seen) => FakeAnswer {
   const nodes = urls.map((url, at) => ({ id: `n${at}`, api_addr: url }));
   return ({ target }) => (target.startsWith('/nodes') ? { body: JSON.stringify({ nodes }) } : DONE);

@@ -34,7 +34,7 @@ export function authorizationOf({ user = '', password = '', token }: Credentials
     throw new QuorliteError('configuration', `Cannot connect: ${reason}`);
   };
   if (token !== undefined) {
-    if (user !== '') refuse('give a user or a token, not both');
+    if (user !== '') refuse('specify a user or a token, not both');
     if (!TOKEN.test(token)) refuse('the token has characters that HTTP cannot send');
     return `Bearer ${token}`;
   }
@@ -43,7 +43,7 @@ export function authorizationOf({ user = '', password = '', token }: Credentials
   return `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}`;
 }
 
-/** @throws {QuorliteError} `configuration` when a certificate or a key cannot be used */
+/** Validates TLS options. @throws {QuorliteError} `configuration` for a bad certificate or key */
 export function checkTls({ ca, cert, key }: TlsOptions): void {
   try {
     // Parse the CA explicitly, because `createSecureContext` silently accepts an invalid one.

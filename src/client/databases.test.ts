@@ -40,7 +40,7 @@ test('create() reports unknown-outcome, not name-taken, after a lost response', 
   await assert.rejects(db.databases.create('shop'), { code: 'name-taken' });
 });
 
-test('database() names its database in every request', async () => {
+test('requests carry the name of the selected database', async () => {
   await using server = await FakeServer.start(() => refusal(400, 'no', 'invalid-request'));
   await using db = connect({ nodes: [server.url], discover: false, database: 'a&b' });
   await assert.rejects(db.query`SELECT 1`);

@@ -16,8 +16,8 @@ export function databasesOf(send: Send): Databases {
     body: Task['body'] = null,
   ): Promise<void> => {
     const target = `/databases/${encodeURIComponent(name)}${action}`;
-    // The server ignores idempotency keys on this route. The key only makes `send` report
-    // `unknown-outcome` if a retry fails after a lost response.
+    // The server ignores idempotency keys on this route. The key only tells `send` that this is a
+    // write. If a response is lost and the retry fails, `send` then reports `unknown-outcome`.
     const key = randomUUID();
     const usesFullTimeout = action.startsWith('/fork');
     const timeoutMs = usesFullTimeout ? COPY_MS : CHANGE_MS;
@@ -47,7 +47,7 @@ export function databasesOf(send: Send): Databases {
  * Streams data to a node and returns the response body. The node changes nothing until it has
  * received all data.
  *
- * @throws any error of `pieces`, or {QuorliteError}
+ * @throws whatever reading `pieces` throws, or {QuorliteError} if the request fails
  */
 export async function upload(
   send: Send,

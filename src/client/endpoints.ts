@@ -37,10 +37,10 @@ export class Endpoints {
   ) {
     if (urls.length === 0)
       throw new QuorliteError('configuration', 'Cannot connect: no node addresses were given');
-    const usual = authorizationOf(options.credentials);
+    const defaultHeader = authorizationOf(options.credentials);
     this.#list = urls.map((text) => {
       const { url, authorization } = parseUrl(text, options.scheme);
-      return { url, authorization: authorization || usual, given: true, downUntilMs: 0 };
+      return { url, authorization: authorization || defaultHeader, given: true, downUntilMs: 0 };
     });
   }
 
@@ -76,7 +76,7 @@ export class Endpoints {
   }
 
   /** Marks the node at `url` as down, so that it is skipped for a while. */
-  pass(url: URL, nowMs: number): void {
+  markDown(url: URL, nowMs: number): void {
     const endpoint = this.#list.find((known) => known.url === url);
     if (endpoint !== undefined) endpoint.downUntilMs = nowMs + DOWN_MS;
   }
@@ -105,11 +105,11 @@ export class Endpoints {
     for (const text of urls) {
       const url = URL.canParse(text) ? new URL(text) : null;
       if (url === null || kept.some((known) => baseOf(known.url) === baseOf(url))) continue;
-      const alike = kept.filter(
+      const sameScheme = kept.filter(
         ({ url: { protocol }, given }) => given && protocol === url.protocol,
       );
-      if (alike.length === 0) continue;
-      const authorization = alike.find((one) => one.authorization !== '')?.authorization ?? '';
+      if (sameScheme.length === 0) continue;
+      const authorization = sameScheme.find((one) => one.authorization !== '')?.authorization ?? '';
       kept.push({ url: withoutUser(url), authorization, given: false, downUntilMs: 0 });
     }
     this.#list.splice(0, this.#list.length, ...kept);
@@ -129,14 +129,14 @@ function parseUrl(text: string, scheme: string): Endpoint {
   const url = URL.canParse(whole) ? new URL(whole) : null;
   // An `@` in the path means that the password contains an unescaped slash.
   if (url === null || !/^https?:$/.test(url.protocol) || url.pathname.includes('@')) {
-    throw unusable(text, 'it must be host:port or http://host:port');
+    throw invalidAddress(text, 'the address must be host:port or http://host:port');
   }
   try {
     const [user, password] = [url.username, url.password].map(decodeURIComponent);
     return { url: withoutUser(url), authorization: authorizationOf({ user, password }) };
   } catch (cause) {
     if (cause instanceof QuorliteError) throw cause;
-    throw unusable(text, 'write % as %25 in the user name and password');
+    throw invalidAddress(text, 'write % as %25 in the user name and password');
   }
 }
 
@@ -147,7 +147,7 @@ function withoutUser(url: URL): URL {
 }
 
 /** Creates the error for an invalid address, hiding any credentials before the `@`. */
-function unusable(text: string, reason: string): QuorliteError {
+function invalidAddress(text: string, reason: string): QuorliteError {
   const address = text.replace(/^.*@/s, '…@');
   return new QuorliteError('configuration', `Cannot connect to ${address}: ${reason}`);
 }

@@ -26,7 +26,10 @@ export interface ExchangeRequest {
   readonly body: Body;
   /** Headers other than `Content-Type` and `Content-Length`. */
   readonly headers: Readonly<Record<string, string>>;
-  /** Return a successful response as a stream. `timeoutMs` then applies only until its headers. */
+  /**
+   * Whether to return the body of a successful response as a stream. If so, `timeoutMs` applies
+   * only until the response headers arrive.
+   */
   readonly streams: boolean;
   /** Time limit for the whole request, including connecting. */
   readonly timeoutMs: number;
@@ -38,15 +41,15 @@ export interface ExchangeRequest {
 export interface Answer {
   readonly kind: 'answered';
   readonly status: number;
-  /** Empty when the body is in `stream`. */
+  /** The response body. Empty if the body is returned in `stream` instead. */
   readonly text: string;
   /** The body of a successful streaming request, else null. The caller must read or destroy it. */
   readonly stream: IncomingMessage | null;
   /** The API address of the node that executed the request. Empty if not reported. */
   readonly servedBy: string;
-  /** The log index that the response reflects. 0 if not reported. */
+  /** Index of the newest log entry whose changes the response includes. 0 if not reported. */
   readonly index: number;
-  /** The server's `X-QUORLITE-ERROR`; empty when it sent none. */
+  /** The error code in the `X-QUORLITE-ERROR` header. Empty if the header is absent. */
   readonly error: string;
 }
 
@@ -59,7 +62,7 @@ export type ExchangeOutcome =
   | Answer
   | { readonly kind: 'unsent' | 'lost'; readonly reason: Error; readonly timedOut: boolean };
 
-/** Keep-alive connections to the nodes, and requests over them. */
+/** Sends HTTP requests to nodes over a pool of keep-alive connections. */
 export class Connections {
   readonly #http: HttpAgent;
   readonly #https: HttpsAgent;
@@ -91,7 +94,7 @@ export class Connections {
       clearTimeout(timer);
       signal?.removeEventListener('abort', abort);
       resolve(outcome);
-      // Stop uploading: the server will not read the rest of the request body.
+      // The request is over. If its body is still being uploaded, stop the upload.
       if (!request.writableEnded) request.destroy();
     };
     const fail = (reason: Error): void => {
@@ -99,7 +102,8 @@ export class Connections {
     };
     request.on('socket', (socket) => {
       connected = !socket.connecting;
-      // A reused socket is already connected. Adding listeners would leak one per request.
+      // A reused socket is already connected. A `connect` listener on it would never fire, and
+      // every request would leave one more behind.
       if (connected) {
         sendBody(request, asked.body);
         return;
@@ -149,7 +153,10 @@ export class Connections {
   }
 }
 
-/** Sends the body. Call it only once connected, so a failed connect does not consume a stream. */
+/**
+ * Sends the request body. Call this only after the socket has connected. A stream can be read only
+ * once, and must remain unread for the next node if connecting fails.
+ */
 function sendBody(request: ClientRequest, body: Body): void {
   if (!isStream(body)) {
     request.end(body ?? undefined);

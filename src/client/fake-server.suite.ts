@@ -3,17 +3,20 @@ import { type IncomingMessage, type Server, type ServerResponse, createServer } 
 import { createServer as createSecureServer, type ServerOptions } from 'node:https';
 import type { AddressInfo } from 'node:net';
 
-/** A request that reached a server, with its body. */
+/** A request that the fake server received. */
 export interface Seen {
   readonly method: string;
   readonly target: string;
   readonly body: string;
   readonly authorization: string;
-  /** `Idempotency-Key` without the name of the client; empty when there is none. */
+  /** The `Idempotency-Key` header with the random client id removed. Empty if there is none. */
   readonly key: string;
 }
 
-/** Answers one request; `null` kills the connection without an answer. */
+/**
+ * Decides how the fake server responds to a request. Returning null closes the connection without a
+ * response. Returning `silence` leaves it open and never responds.
+ */
 export type Script = (seen: Seen, count: number) => FakeAnswer | null | 'silence';
 
 /** A response of the fake server. */
@@ -102,7 +105,7 @@ export const DONE: FakeAnswer = answerOf(
   '{"cols":[],"rows":[],"affected_row_count":1,"last_insert_rowid":"3"}',
 );
 
-/** Builds a Hrana response with the result of one statement. */
+/** Builds a response of libSQL's Hrana protocol that contains the result of one statement. */
 export function answerOf(result: string, headers: FakeAnswer['headers'] = {}): FakeAnswer {
   const batch = `{"step_results":[${result}],"step_errors":[null]}`;
   const response = `{"type":"ok","response":{"type":"batch","result":${batch}}}`;

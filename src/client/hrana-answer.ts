@@ -4,7 +4,7 @@ import { type Outcome, SKIPPED } from '../api/port.ts';
 import type { Value } from '../api/value.ts';
 import { QuorliteError } from '../base/errors.ts';
 
-/** The result of a pipeline request. */
+/** The parsed response of `/v3/pipeline`. */
 export interface PipelineAnswer {
   readonly outcomes: readonly Outcome[];
   /** Identifies the transaction that remains open, or null if there is none. */
@@ -54,7 +54,7 @@ type CursorEntry =
   | { readonly type: 'step_error'; readonly step: number; readonly error: HranaError }
   | { readonly type: 'error'; readonly error: HranaError };
 
-const SQLITE = 'SQLite error: ';
+const SQLITE_PREFIX = 'SQLite error: ';
 const NO_CHANGES: Changes = { affected_row_count: 0, last_insert_rowid: null };
 
 /**
@@ -80,7 +80,7 @@ export function readPipeline(text: string, bigints: boolean): PipelineAnswer {
   return { outcomes, baton };
 }
 
-/** Parses a cursor response line by line, and extracts the rows of its second step, the query. */
+/** Extracts the rows of a query from a streamed `/v3/cursor` response, one JSON line at a time. */
 export class CursorReader {
   readonly #bigints: boolean;
   #step = 0;
@@ -138,9 +138,10 @@ function outcomeOf(
 }
 
 function errorOf({ message, extended_code: code }: HranaError): Outcome {
-  // Only SQLite errors have a code and a message prefix.
+  // An error has a code only if it came from SQLite. Its message then starts with "SQLite error: ",
+  // which is removed here.
   if (code === undefined) return { kind: 'error', message, code: null };
-  return { kind: 'error', message: message.slice(SQLITE.length), code };
+  return { kind: 'error', message: message.slice(SQLITE_PREFIX.length), code };
 }
 
 function valueOf(value: HranaValue, bigints: boolean): Value {

@@ -7,7 +7,10 @@ import type { Condition, Statement, Value } from '../command/command.ts';
 const BEGIN_READ = '{"stmt":{"sql":"BEGIN TRANSACTION READONLY","want_rows":false}}';
 const END_READ = '{"stmt":{"sql":"COMMIT","want_rows":false}}';
 
-/** Builds a `/v3/pipeline` body. `beginsRead` prepends a step that begins a read transaction. */
+/**
+ * Builds the request body for `/v3/pipeline`. If `beginsRead` is true, the batch starts with an
+ * extra statement that begins a read-only transaction.
+ */
 export function pipelineOf(question: Question, beginsRead: boolean): string {
   const { statements, isAtomic, transaction, mayStayOpen } = question;
   const first = beginsRead ? [BEGIN_READ] : [];
@@ -23,12 +26,15 @@ export function cursorOf({ statements }: Question): string {
   return `{"batch":{"steps":[${steps.join(',')}]}}`;
 }
 
-/** The body of `/v3/pipeline` that ends a transaction. */
+/** Builds the `/v3/pipeline` request body that rolls back an open transaction. */
 export function closeOf(transaction: string): string {
   return JSON.stringify({ baton: transaction, requests: [{ type: 'close' }] });
 }
 
-/** Encodes a statement as a batch step. `before` is the number of prepended steps. */
+/**
+ * Encodes a statement as one step of a Hrana batch. `before` is the number of extra steps at the
+ * start of the batch, by which the step numbers in conditions must be shifted.
+ */
 function stepOf({ sql, positional, named, condition }: Statement, before: number): string {
   const when = condition === undefined ? null : conditionOf(condition, before);
   let json = when === null ? '{' : `{"condition":${JSON.stringify(when)},`;
@@ -80,7 +86,7 @@ const NULL = '{"type":"null"}';
 
 /** Encodes a REAL. JSON has no infinity, but parsers read `1e999` as infinity. */
 function floatOf(value: number): string {
-  // SQLite also stores NaN as NULL.
+  // JSON has no NaN. Send NULL, which is what SQLite would store for NaN anyway.
   if (Number.isNaN(value)) return NULL;
   const digits = Number.isFinite(value) ? String(value) : value > 0 ? '1e999' : '-1e999';
   return `{"type":"float","value":${digits}}`;

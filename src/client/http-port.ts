@@ -20,22 +20,29 @@ import { closeOf, cursorOf, pipelineOf } from './hrana-request.ts';
 import type { Send, Sender, Task } from './sender.ts';
 import { usersOf } from './users.ts';
 
-/** Matches a single read-only statement. Any other SQL needs an idempotency key. */
+/**
+ * Matches a single read-only statement. Any other SQL might write, and needs an idempotency key so
+ * that a retry does not run it twice.
+ */
 const ONLY_READS = /^\s*(?:select|values|explain)\b[^;]*;?\s*$/i;
 
-/** Time limit for a vacuumed backup: the node writes the whole file before it responds. */
+/**
+ * Time limit for a backup with the `vacuum` option. It is long because the node writes the whole
+ * file before it responds.
+ */
 const VACUUM_MS = 3_600_000;
 
 /** Time limit for rolling back an abandoned transaction. */
 const ABANDON_MS = 5_000;
 
-/** Time allowed for a response to a changes request, on top of the long-poll wait. */
+/** Extra time that the client allows for a long poll for row changes, beyond the server's wait. */
 const CHANGES_MS = 10_000;
 
-/** The database that a port uses, and the function to call when the port closes. */
+/** Options for an `HttpPort`. */
 export interface HttpPortOptions {
   /** The database name, or null for the default database. */
   readonly name: string | null;
+  /** Called when the port is closed. */
   readonly close: () => void;
 }
 
@@ -76,7 +83,7 @@ export class HttpPort implements Port, AsyncDisposable {
     return this.#sender.discover();
   }
 
-  /** See `Sender.ask`. */
+  /** Sends one GET request, without retries, to the base URL `node` (null for the current node). */
   ask(node: string | null, target: string, timeoutMs: number): Promise<ExchangeOutcome> {
     return this.#sender.ask(node, target, timeoutMs);
   }
@@ -148,7 +155,7 @@ export class HttpPort implements Port, AsyncDisposable {
       streams: true,
     });
     if (stream !== null && signal !== null) addAbortSignal(signal, stream);
-    return { index, pieces: Readable.from(wholeOf(stream ?? [])) };
+    return { index, pieces: Readable.from(backupChunks(stream ?? [])) };
   }
 
   async changes({ after, timeoutMs, signal }: ChangesQuestion): Promise<HistoryPart> {
@@ -184,7 +191,8 @@ export class HttpPort implements Port, AsyncDisposable {
     const { transaction, mayStayOpen, bigints } = question;
     const beginsRead = more.key === undefined && mayStayOpen && transaction === null;
     const task = taskOf(question, '/v3/pipeline', pipelineOf(question, beginsRead));
-    // Only one node can continue an open transaction, but a commit can be retried on any node.
+    // An open transaction exists on only one node, so keep waiting for that node even if it is
+    // slow. A request that commits can be retried on any node.
     const { text, index } = await this.#send({ ...task, ...more, usesFullTimeout: mayStayOpen });
     if (index > this.index) this.index = index;
     const { outcomes, baton } = readPipeline(text, bigints);
@@ -232,11 +240,11 @@ function backupTarget(question: BackupQuestion): string {
 }
 
 /** Yields the chunks of a backup. @throws {QuorliteError} if the transfer is interrupted */
-async function* wholeOf(pieces: AsyncIterable<Uint8Array> | []): AsyncGenerator<Uint8Array> {
+async function* backupChunks(pieces: AsyncIterable<Uint8Array> | []): AsyncGenerator<Uint8Array> {
   try {
     yield* pieces;
   } catch (cause) {
-    const text = `The node aborted the backup: ${messageOf(cause)}. See its log for the cause`;
+    const text = `The node aborted the backup: ${messageOf(cause)}. See the node's log`;
     throw new QuorliteError('no-leader', text, { cause });
   }
 }

@@ -41,7 +41,10 @@ const TRY_AGAIN: Readonly<Record<ErrorCode, boolean>> = {
   configuration: false,
 };
 
-/** Error codes by HTTP status, for responses without a quorlite code, such as a proxy's. */
+/**
+ * Maps HTTP statuses to error codes. Used for responses that carry no quorlite error code, such as
+ * those from a proxy.
+ */
 const STATUSES: Readonly<Record<number, ErrorCode>> = {
   400: 'invalid-request',
   401: 'unauthorized',
@@ -66,17 +69,18 @@ export function mayTryAgain({ code }: QuorliteError): boolean {
 /** Converts a failed response to an error. Returns null for a successful response. */
 export function refusalOf({ status, text, error }: Answer): QuorliteError | null {
   if (status >= 200 && status < 300) return null;
-  // A proxy can fail after forwarding the request, so other statuses mean an unknown outcome.
+  // An unlisted status may come from a proxy that had already forwarded the request, so it is
+  // unknown whether the request was executed.
   const code = knownCode(error) ?? STATUSES[status] ?? 'unknown-outcome';
   if (status === 401 && error === '') return new QuorliteError(code, UNAUTHORIZED);
-  return new QuorliteError(code, textOf(text) || `The server answered ${status}`);
+  return new QuorliteError(code, textOf(text) || `The server responded with status ${status}`);
 }
 
 function knownCode(name: string): ErrorCode | null {
   return Object.hasOwn(TRY_AGAIN, name) ? (name as ErrorCode) : null;
 }
 
-/** Extracts the error message from a body: JSON for Hrana, plain text otherwise. */
+/** Extracts the error message from a response body, which is either JSON or plain text. */
 function textOf(body: string): string {
   try {
     return (JSON.parse(body) as { readonly message: string }).message;

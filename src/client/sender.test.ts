@@ -55,7 +55,7 @@ test('a write is retried on another node after a proxy error', async () => {
   assert.deepEqual([proxy.seen.length, other.seen.length], [1, 1]);
 });
 
-test('reads are retried without a key, and possible writes have a key', async () => {
+test('only statements that might write are sent with an idempotency key', async () => {
   await using killer = await FakeServer.start(() => null);
   await using other = await FakeServer.start(() => DONE);
   await using db = clientOf([killer, other]);
@@ -78,7 +78,8 @@ test('idempotency keys report which responses the client has received', async ()
   await db.execute(WRITE);
   abort.abort();
   await assert.rejects(first, { name: 'AbortError' });
-  // The aborted first write is never retried, so later keys mark it as received.
+  // The client will never retry the aborted write (number 0), so its idempotency keys must
+  // eventually stop listing that write as pending.
   while (server.seen.at(-1)?.key.includes(':0:') === true) await db.execute(WRITE);
   assert.deepEqual(
     server.seen.slice(0, 3).map(({ key }) => key),
@@ -132,7 +133,7 @@ test('an error after a lost response is reported as an unknown outcome', async (
   }
 });
 
-test('an expired client retries under a new name only if its write never ran', async () => {
+test('after a session expires, a write is retried only if it certainly never ran', async () => {
   const forgotten = refusal(409, 'who?', 'forgotten');
   const index = answerOf('{"cols":[],"rows":[]}', { 'X-QUORLITE-INDEX': '70' });
   const script: Script = ({ body, key }) => {
@@ -224,7 +225,7 @@ test('an interrupted stream yields the received rows and then rejects', async ()
   assert.deepEqual(rows, [{ a: 1 }]);
 });
 
-test('connect() refuses addresses that it cannot use', () => {
+test('connect() rejects invalid node addresses', () => {
   for (const nodes of [[], ['ftp://a'], ['http://']])
     assert.throws(() => connect({ nodes }), { code: 'configuration' });
 });

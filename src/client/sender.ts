@@ -20,7 +20,7 @@ export interface SenderOptions extends Credentials {
   readonly tls?: TlsOptions | undefined;
 }
 
-/** A request that may be sent several times. */
+/** An HTTP request to the cluster. It may be retried on several nodes. */
 export interface Task {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
   readonly target: string;
@@ -40,13 +40,19 @@ export interface Task {
 /** A function that sends a request: `Sender.send` or a wrapper around it. */
 export type Send = (task: Task) => Promise<Answer>;
 
-/** Time without a response before the next node is tried. Multiplied by the attempt number. */
-const SILENCE_MS = 10_000;
+/**
+ * How long the first attempt waits for a response before the next node is tried. The second attempt
+ * waits twice as long, the third three times as long, and so on.
+ */
+const ATTEMPT_MS = 10_000;
 
 /** Extra time after the deadline, so that the node's own timeout error can arrive. */
-const ANSWER_MS = 250;
+const GRACE_MS = 250;
 
-/** Initial backoff after all nodes have failed. It is short compared to an election. */
+/**
+ * The first delay before retrying, once every node has been tried. It is much shorter than an
+ * election, so that the client finds a new leader quickly.
+ */
 const PAUSE_MS = 50;
 const PAUSE_MS_MAX = 500;
 
@@ -54,7 +60,10 @@ const PAUSE_MS_MAX = 500;
 const DISCOVER_EVERY_MS = 30_000;
 const DISCOVER_MS = 5_000;
 
-/** Errors that give a definite outcome, even if an earlier attempt got no response. */
+/**
+ * Error codes that tell for certain whether a write was applied, even if an earlier attempt got no
+ * response.
+ */
 const CERTAIN: ReadonlySet<string> = new Set(['already-done', 'transaction-ended']);
 
 const NODES = '/nodes?ver=2&nonvoters';
@@ -70,7 +79,7 @@ export class Sender {
   #discoveredAtMs = -DISCOVER_EVERY_MS;
   #isClosed = false;
 
-  /** @throws {QuorliteError} `configuration` when an address of a node cannot be used */
+  /** @throws {QuorliteError} `configuration` if an address, credential or certificate is invalid */
   constructor(options: SenderOptions) {
     this.#options = options;
     const { nodes, tls, socketsMax } = options;
@@ -85,7 +94,7 @@ export class Sender {
     return this.#endpoints.urls;
   }
 
-  /** Sends one GET, without retries, to the base URL `node`, or to the current node if null. */
+  /** Sends one GET request, without retries, to the base URL `node` (null for the current node). */
   ask(node: string | null, target: string, timeoutMs: number): Promise<ExchangeOutcome> {
     const known = node === null ? undefined : this.#endpoints.find(node);
     const task = { method: 'GET', target, body: null, signal: null, timeoutMs } as const;
@@ -97,8 +106,8 @@ export class Sender {
   /**
    * Sends a request, with retries, and returns the successful response.
    *
-   * @throws {QuorliteError} the last node's error; `unknown-outcome` if a request with a key got no
-   *   response and no retry could determine its outcome
+   * @throws {QuorliteError} the error of the last attempt, or `unknown-outcome` if a write got no
+   *   response and no retry could determine whether it was applied
    */
   async send(task: Task): Promise<Answer> {
     const deadline = performance.now() + task.timeoutMs;
@@ -155,7 +164,7 @@ export class Sender {
         ...(key === undefined ? undefined : { 'Idempotency-Key': key }),
       },
       streams,
-      timeoutMs: Math.min(leftMs + ANSWER_MS, usesFullTimeout ? Infinity : SILENCE_MS * tries),
+      timeoutMs: Math.min(leftMs + GRACE_MS, usesFullTimeout ? Infinity : ATTEMPT_MS * tries),
       connectTimeoutMs: Math.min(leftMs, this.#options.connectTimeoutMs),
     });
   }
@@ -164,14 +173,15 @@ export class Sender {
   #classify(outcome: ExchangeOutcome, url: URL): QuorliteError | null {
     const now = performance.now();
     if (outcome.kind !== 'answered') {
-      this.#endpoints.pass(url, now);
+      this.#endpoints.markDown(url, now);
       const { reason: cause, timedOut } = outcome;
       const text = `${url.host} did not answer: ${cause.message}`;
       return new QuorliteError(timedOut ? 'timeout' : 'no-leader', text, { cause });
     }
     const refusal = refusalOf(outcome);
     if (refusal === null) {
-      // Use the node that executed the request next time, to avoid forwarding to the leader.
+      // Send the next request directly to the node that executed this one, usually the leader. That
+      // saves another node from having to forward it.
       this.#endpoints.prefer(outcome.servedBy, now);
       this.#discoverSoon();
     } else if (mayTryAgain(refusal)) this.#endpoints.rotate(url);

@@ -14,8 +14,8 @@ export function usersOf(send: Send): Users {
       body: body === null ? null : JSON.stringify(body),
       signal: null,
       timeoutMs: TIMEOUT_MS,
-      // The server ignores idempotency keys on these routes. The key only makes `send` report
-      // `unknown-outcome` if a retry fails after a lost response.
+      // The server ignores idempotency keys on these routes. The key only tells `send` that this is
+      // a write. If a response is lost and the retry fails, `send` then reports `unknown-outcome`.
       ...(method === 'GET' ? {} : { key: randomUUID() }),
     });
     return text === '' ? null : JSON.parse(text);

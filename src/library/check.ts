@@ -16,7 +16,7 @@ export interface OptionNames {
   readonly electionTimeout: string;
   readonly httpVerifyClient: string;
   readonly peerVerifyClient: string;
-  /** The options of the gRPC server that are named differently from those of HTTP. */
+  /** Option names that replace the HTTP option names in errors about the gRPC server. */
   readonly grpc?: Partial<OptionNames>;
 }
 
@@ -24,14 +24,15 @@ export interface OptionNames {
  * Rejects invalid or unsafe combinations of options. `isTrusted` allows an unauthenticated peer
  * port, for networks that are protected by other means.
  *
- * @throws {QuorliteError} `configuration`, with what to do
+ * @throws {QuorliteError} `configuration`, with a message that says how to fix the options
  */
 export function checkSettings(settings: NodeSettings, names: OptionNames, isTrusted = false): void {
   const { http, grpc, peerAddress, peerAdvertise, tls } = settings;
   needVerifyClient(tls, names.peerVerifyClient);
   if (settings.role !== 'voter' && settings.bootstrapExpect > 0) {
-    throw wrong(
-      `Cannot create a cluster as ${settings.role}: create it with voters, then join this node`,
+    throw configurationError(
+      `Cannot create a cluster as ${settings.role}: only voters can do that. ` +
+        'Create the cluster with voters first, then let this node join it',
     );
   }
   if (http !== null) checkServer(http, settings, names);
@@ -40,21 +41,21 @@ export function checkSettings(settings: NodeSettings, names: OptionNames, isTrus
     needAdvertise(peerAddress, peerAdvertise, names.peerAdvertise);
     const isOpen = !provesNodes(settings) && !isTrusted;
     if (isOpen && !isLoopback(peerAddress)) {
-      throw wrong(
-        `Cannot listen for nodes on ${peerAddress}: others on the network could join or read; ` +
-          `give all nodes the same ${names.clusterSecret}`,
+      throw configurationError(
+        `Cannot listen for nodes on ${peerAddress}: anyone on the network could join the ` +
+          `cluster and read its data. Give all nodes the same ${names.clusterSecret}`,
       );
     }
     if (isOpen && settings.auth !== null) {
-      throw wrong(
+      throw configurationError(
         `Cannot use ${names.auth} without a cluster secret: other programs on this machine ` +
-          'could join as a node and read everything; ' +
-          `give all nodes the same ${names.clusterSecret}`,
+          'could join as a node and read everything. ' +
+          `Give all nodes the same ${names.clusterSecret}`,
       );
     }
   }
   if (settings.heartbeatIntervalMs * 2 > settings.electionTimeoutMs) {
-    throw wrong(
+    throw configurationError(
       `Cannot use ${names.heartbeat}: it must be at most half of ${names.electionTimeout}, ` +
         'or followers will start needless elections',
     );
@@ -69,9 +70,9 @@ export function provesNodes({ clusterSecret, tls }: NodeSettings): boolean {
 function checkServer(server: GrpcSettings, { auth }: NodeSettings, names: OptionNames): void {
   needVerifyClient(server.tls, names.httpVerifyClient);
   needAdvertise(server.listen, server.advertise, names.httpAdvertise);
-  const knows = auth !== null || server.tls?.verifyClient === true;
-  if (isLoopback(server.listen) || knows || server.allowAnonymous) return;
-  throw wrong(
+  const authenticates = auth !== null || server.tls?.verifyClient === true;
+  if (isLoopback(server.listen) || authenticates || server.allowAnonymous) return;
+  throw configurationError(
     `Cannot listen for clients on ${server.listen}: any client could read and change ` +
       `everything. Set ${names.auth} to a file with users, or set ` +
       `${names.allowAnonymous} if something else protects the node, such as a firewall`,
@@ -80,7 +81,7 @@ function checkServer(server: GrpcSettings, { auth }: NodeSettings, names: Option
 
 function needVerifyClient(tls: ServerTlsSettings | null, name: string): void {
   if (tls === null || tls.verifyCommonName === null || tls.verifyClient) return;
-  throw wrong(
+  throw configurationError(
     `Cannot verify the common name ${tls.verifyCommonName}: client certificates are off; ` +
       `also set ${name}`,
   );
@@ -88,12 +89,12 @@ function needVerifyClient(tls: ServerTlsSettings | null, name: string): void {
 
 function needAdvertise(listen: Address, advertise: Address | null, name: string): void {
   if (!isWildcard(listen) || advertise !== null) return;
-  throw wrong(
+  throw configurationError(
     `Cannot advertise the wildcard address ${listen}: ` +
       `set ${name} to a reachable address of this machine`,
   );
 }
 
-function wrong(message: string): QuorliteError {
+function configurationError(message: string): QuorliteError {
   return new QuorliteError('configuration', message);
 }

@@ -7,6 +7,7 @@ import type { Databases as NodeDatabases } from '../db/databases.ts';
 
 /** Timeout for cluster management requests. */
 export const CLUSTER_MS = 30_000;
+/** How long to wait for a node to respond before reporting it as unreachable. */
 const REACH_MS = 2_000;
 
 /** Returns the public `Cluster` API for the database that `find` returns. */

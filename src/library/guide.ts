@@ -7,7 +7,7 @@ import type { DiscoveredNode, Discovery } from '../discovery/discovery.ts';
 import { EMPTY_JOIN_PLAN, type JoinPlan } from '../host/founding.ts';
 
 /** Interval between queries to the discovery service. */
-const LOOK_MS = 1000;
+const POLL_MS = 1000;
 
 /** The settings for finding peers through service discovery. */
 export interface GuideOptions {
@@ -15,15 +15,16 @@ export interface GuideOptions {
   readonly discovery: Discovery;
   /** The identity and addresses that this node advertises. */
   readonly self: DiscoveredNode;
-  /** Whether this node may bootstrap a cluster of `expect` nodes (alone, if `expect` is 0). */
-  readonly mayFound: boolean;
+  /** Whether this node may take part in creating a new cluster. */
+  readonly mayBootstrap: boolean;
+  /** The number of nodes that create a new cluster together. If 0, one node creates it alone. */
   readonly expect: number;
   readonly logger: Logger;
 }
 
 /**
- * Passes the addresses found by `discovery` to the node until it knows a leader or `signal` aborts.
- * Never rejects.
+ * Polls the discovery service and tells the node which addresses to join. Stops when the node knows
+ * a leader or `signal` is aborted. Never rejects.
  */
 export async function guide(options: GuideOptions, signal: AbortSignal): Promise<void> {
   const { node, logger } = options;
@@ -31,7 +32,8 @@ export async function guide(options: GuideOptions, signal: AbortSignal): Promise
   while (!signal.aborted && node.database.leader() === null) {
     try {
       const plan = await discoverJoinPlan(options, signal);
-      // Bootstrap only after two consecutive queries have returned the same list.
+      // The list of nodes may still be changing. Create a new cluster only after two consecutive
+      // queries have returned the same list.
       const isSteady = plan.founders === last;
       last = plan.founders;
       node.setJoinPlan(isSteady ? plan : { ...plan, founders: '' });
@@ -39,19 +41,19 @@ export async function guide(options: GuideOptions, signal: AbortSignal): Promise
       const reason = messageOf(error);
       if (!signal.aborted) logger.warn?.('Cannot find other nodes yet', { reason });
     }
-    await timers.setTimeout(LOOK_MS, undefined, { signal }).catch(() => {});
+    await timers.setTimeout(POLL_MS, undefined, { signal }).catch(() => {});
   }
 }
 
 async function discoverJoinPlan(
-  { node, discovery, self, mayFound, expect }: GuideOptions,
+  { node, discovery, self, mayBootstrap, expect }: GuideOptions,
   signal: AbortSignal,
 ): Promise<JoinPlan> {
   const isNew = node.database.status().clusterId === '';
-  if (isNew && mayFound && expect === 0 && (await discovery.claim(self, signal)))
+  if (isNew && mayBootstrap && expect === 0 && (await discovery.claim(self, signal)))
     return { ...EMPTY_JOIN_PLAN, isAlone: true };
   const { addresses, hasSelf } = await discovery.find(signal);
   const isComplete = expect > 0 && addresses.length === expect && hasSelf;
-  const founders = isNew && mayFound && isComplete ? addresses.join(',') : '';
+  const founders = isNew && mayBootstrap && isComplete ? addresses.join(',') : '';
   return { join: addresses, founders, isAlone: false };
 }

@@ -5,7 +5,7 @@ import { parseUser } from '../access/user.ts';
 import { Users } from '../access/users.ts';
 import { guardOf } from './join-guard.ts';
 
-test('guardOf() lets nodes try again while the users are not known', async () => {
+test('guardOf() answers not-ready until the users are loaded, then checks them', async () => {
   const users = new Users([]);
   const asked = (joinAs: string | null): Promise<string | null> => {
     const names = { id: 'n2', incarnation: 'a', peerAddress: 'b:2', clientAddress: '' };

@@ -9,7 +9,10 @@ import type { JoinGuard } from '../host/participation.ts';
 /** Any of these permissions allows a non-voting replica to join. */
 const FOR_REPLICAS: readonly Permission[] = ['join', 'join-read-replica', 'join-read-only'];
 
-/** Returns a check that a joining node's user has a join permission. Without users, all pass. */
+/**
+ * Returns a function that checks whether a node's credentials permit it to join the cluster. If no
+ * users are configured, every node may join.
+ */
 export function guardOf(users: Users): JoinGuard {
   return ({ member, joinAs }, done) => {
     const permissions: readonly Permission[] = member.role === 'replica' ? FOR_REPLICAS : ['join'];
@@ -37,7 +40,7 @@ async function accessOf(users: Users, joinAs: string | null): Promise<Access> {
 function refusalOf(joinAs: string | null, [permission]: readonly Permission[]): string {
   const who = joinAs === null ? 'A node without a user' : `The user ${joinAs.split(':', 1)[0]}`;
   return (
-    `${who} may not join: that needs the permission ${permission}, ` +
+    `${who} may not join: joining requires the permission ${permission}, ` +
     'or the same --cluster-secret on all nodes'
   );
 }

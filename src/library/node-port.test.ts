@@ -10,7 +10,10 @@ import { formatFromNumber } from '../result/format.ts';
 import { createRowsWriter } from '../result/rows-writer.ts';
 import { NodePort } from './node-port.ts';
 
-/** Answers each statement with one changed row, and keeps a transaction open where it may. */
+/**
+ * A database stub that reports one changed row for every statement. It leaves a transaction open
+ * whenever the request allows that.
+ */
 class FakeDatabase {
   /** A short description of each request received. */
   readonly asked: string[] = [];
@@ -56,7 +59,7 @@ function open(): { readonly db: Quorlite; readonly asked: string[] } {
   return { db: new Quorlite(port, DEFAULTS), asked: database.asked };
 }
 
-test('a transaction uses the name from the last reply, and reads via execute()', async () => {
+test('a transaction sends the token from the last reply, and reads via execute()', async () => {
   const { db, asked } = open();
   await db.transaction(async (tx) => {
     await tx.execute`INSERT INTO t VALUES (1)`;
@@ -70,7 +73,7 @@ test('a transaction uses the name from the last reply, and reads via execute()',
   assert.equal(db.index, 3);
 });
 
-test('a transaction that fails is abandoned', async () => {
+test('a transaction is rolled back when its callback throws', async () => {
   const { db, asked } = open();
   const failing = db.transaction(async (tx) => {
     await tx.execute`INSERT INTO t VALUES (1)`;
@@ -80,7 +83,7 @@ test('a transaction that fails is abandoned', async () => {
   assert.deepEqual(asked.slice(1), ['abandon t1']);
 });
 
-test('a read-only transaction does not block other requests', async () => {
+test('a read-only transaction sends only queries, without BEGIN or SAVEPOINT', async () => {
   const { db, asked } = open();
   await db.transaction(
     async (tx) => {

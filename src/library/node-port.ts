@@ -29,7 +29,7 @@ export interface NodePortOptions {
   readonly stop: () => Promise<void>;
 }
 
-/** A database of a node in this process. */
+/** Access to one database of a node that runs in this process. */
 export class NodePort implements Port {
   index = 0;
   readonly cluster: Cluster;
@@ -118,7 +118,7 @@ export class NodePort implements Port {
         database.abandon(transaction);
       },
       () => {
-        // The database is gone, and the transaction with it.
+        // The database is no longer available, so there is no transaction left to roll back.
       },
     );
   }
@@ -127,7 +127,10 @@ export class NodePort implements Port {
     return this.#options.stop();
   }
 
-  /** Looks the database up on every call, because the name may now refer to a different one. */
+  /**
+   * Looks up the database by name. The result is not cached, because the database can be replaced,
+   * renamed or dropped at any time.
+   */
   #find(): Promise<Database> {
     return this.#databases.find(this.#options.name);
   }

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 
 /** File descriptors reserved for database files, peer connections and Node.js itself. */
-const OTHERS = 256;
+const RESERVED_DESCRIPTORS = 256;
 
 /**
  * Returns how many client connections fit in the file descriptor limit. Running out of descriptors
@@ -20,5 +20,5 @@ export function connectionsPossible(): number {
 export function connectionsWithin(limits: string): number {
   const soft = /^Max open files +(\d+)/m.exec(limits)?.[1];
   if (soft === undefined) return Number.POSITIVE_INFINITY;
-  return Math.max(1, Number(soft) - OTHERS);
+  return Math.max(1, Number(soft) - RESERVED_DESCRIPTORS);
 }

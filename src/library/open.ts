@@ -35,14 +35,20 @@ export interface OpenOptions extends Partial<Defaults> {
   readonly listen?: Address;
   /** The address at which other nodes reach this one. Default: `listen`. */
   readonly advertise?: Address;
-  /** The cluster's initial members. Use the same list on each; it may include this node. */
+  /**
+   * Addresses of the cluster's initial members. Give every node the same list. It may include the
+   * node's own address.
+   */
   readonly peers?: readonly Address[];
   /** Addresses of members of an existing cluster to join. An alternative to `peers`. */
   readonly join?: readonly Address[];
-  /** Finds nodes through a service, instead of `peers` or `join`. See docs/discovery.md. */
+  /**
+   * Finds the other nodes through a service such as DNS, etcd or Consul. An alternative to `peers`
+   * and `join`. See docs/discovery.md.
+   */
   readonly discovery?: {
     readonly mode: DiscoveryMode;
-    /** The name of the cluster in the service. */
+    /** The name under which the cluster is registered in the discovery service. */
     readonly key: string;
     /** The settings of the discovery service: a JSON object, or the path of a JSON file. */
     readonly config?: string;
@@ -52,7 +58,10 @@ export interface OpenOptions extends Partial<Defaults> {
    * of an unreachable voter, and a witness votes but stores no data.
    */
   readonly role?: Role;
-  /** The node's failure domain, such as a rack. Standbys are promoted to spread votes by zone. */
+  /**
+   * The node's failure domain, such as a rack. When the cluster promotes a standby node to voter,
+   * it tries to spread the voters across zones.
+   */
   readonly zone?: string;
   /** The secret shared by all nodes. Required when they are on different machines. */
   readonly secret?: string;
@@ -62,8 +71,8 @@ export interface OpenOptions extends Partial<Defaults> {
    */
   readonly tls?: TlsOptions<PeerTlsSettings>;
   /**
-   * How nodes connect to each other, the same on all: `tcp` (default), `websocket`, `grpc`, or a
-   * function that makes your own. See docs/transports.md.
+   * The protocol between nodes: `tcp` (default), `websocket`, `grpc`, or a function that creates a
+   * custom transport. All nodes must use the same one. See docs/transports.md.
    */
   readonly transport?: TransportName | TransportFactory;
   /** The permanent name of this node. Default: its advertised address. */
@@ -88,20 +97,26 @@ export interface OpenOptions extends Partial<Defaults> {
     readonly tls?: TlsOptions<ServerTlsSettings>;
   } & Partial<Omit<GrpcSettings, 'tls'>>;
 
-  /** File with users who may use `http` and `grpc`, in rqlite's format: see docs/security.md. */
+  /**
+   * Path of a file, in rqlite's format, that lists the users who may connect over HTTP and gRPC.
+   * See docs/security.md.
+   */
   readonly auth?: string;
 
   /**
-   * JavaScript module with SQL functions of your own, as a path or file URL; the same on all nodes.
-   * See docs/functions.md.
+   * Path or file URL of a JavaScript module that exports user-defined SQL functions. Use the same
+   * module on all nodes. See docs/functions.md.
    */
   readonly functions?: string | URL;
   /** Configuration file of automatic backups, in rqlite's format: see docs/backups.md. */
   readonly autoBackup?: string;
-  /** Configuration file of the backup that a new cluster begins with. */
+  /** Path of a configuration file that says which backup to restore when a cluster is created. */
   readonly autoRestore?: string;
 
-  /** Whether requests that need the leader are forwarded to it or fail. Default true. */
+  /**
+   * Whether a follower forwards requests that need the leader. If false, such requests fail on a
+   * follower. Default true.
+   */
   readonly forward?: boolean;
   /** Aborts the wait for other nodes. By default, `open` waits indefinitely. */
   readonly signal?: AbortSignal;
@@ -112,7 +127,10 @@ export interface OpenOptions extends Partial<Defaults> {
   readonly electionTimeoutMs?: number;
   /** Interval between the leader's heartbeats. Default 100. */
   readonly heartbeatIntervalMs?: number;
-  /** Threads for long reads. Default: the number of CPUs minus one, between 2 and 4. */
+  /**
+   * Number of worker threads for long reads. Default: the number of CPUs minus one, but at least 2
+   * and at most 4.
+   */
   readonly readWorkers?: number;
   /** Time limit of one write request. Default 30,000. */
   readonly writeTimeoutMs?: number;
@@ -121,7 +139,7 @@ export interface OpenOptions extends Partial<Defaults> {
 }
 
 /** Timeout of one attempt to catch up with the leader. */
-const LOOK_MS = 10_000;
+const CATCH_UP_MS = 10_000;
 
 const NAMES: OptionNames = {
   httpAdvertise: 'http.advertise',
@@ -185,7 +203,7 @@ async function ready(node: StartedNode): Promise<void> {
   await Promise.race([node.entered, stopped]);
   for (;;) {
     try {
-      await Promise.race([node.database.caughtUp(LOOK_MS).catch(unlessOutside), stopped]);
+      await Promise.race([node.database.caughtUp(CATCH_UP_MS).catch(unlessOutside), stopped]);
       return;
     } catch (error) {
       if (!(error instanceof QuorliteError && error.code === 'timeout')) throw error;
@@ -197,7 +215,8 @@ function settingsOf(options: OpenOptions): NodeSettings {
   const { directory, listen = null, peers = [], join = [], http, grpc } = options;
   const self = options.advertise ?? listen;
   if (self === null && peers.length + join.length > 0) {
-    const text = 'Cannot join a cluster without an address for other nodes: set the listen option';
+    const text =
+      'Cannot join a cluster without an address that other nodes can reach: set the listen option';
     throw new QuorliteError('configuration', text);
   }
   return {

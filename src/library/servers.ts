@@ -14,7 +14,7 @@ import { CredentialStore } from '../tls/credentials.ts';
 import type { ServerTlsSettings } from '../tls/settings.ts';
 import { connectionsPossible } from './open-files.ts';
 
-/** A server for clients over HTTP. */
+/** Settings of the HTTP server that clients connect to. */
 export interface HttpSettings {
   readonly listen: Address;
   /** The address advertised to clients and other nodes; null for the bound address. */
@@ -32,15 +32,16 @@ export interface HttpSettings {
   readonly tls: ServerTlsSettings | null;
 }
 
-/** A server for clients over gRPC. */
+/** Settings of the gRPC server that clients connect to. */
 export type GrpcSettings = Omit<HttpSettings, 'allowOrigin' | 'writeQueue'>;
 
-/** The servers of a node for its clients: none, HTTP, gRPC or both. */
+/** A node's running client servers. HTTP and gRPC are both optional. */
 export interface Servers {
   /** The URL of the HTTP server; null if it is off. */
   readonly httpUrl: string | null;
-  /** The advertised HTTP and gRPC addresses. Each is empty if its server is off. */
+  /** The advertised HTTP address. Empty if the HTTP server is off. */
   readonly clientAddress: Address;
+  /** The advertised gRPC address. Empty if the gRPC server is off. */
   readonly grpcAddress: Address;
   /** Rejects new requests, and waits at most `graceMs` for running requests to finish. */
   stop(graceMs: number): Promise<void>;
@@ -54,16 +55,16 @@ type Parts = Pick<
 };
 
 /**
- * Listens for clients. `addressOf` finds the gRPC address of another node.
+ * Starts the configured HTTP and gRPC servers. `addressOf` returns another node's gRPC address.
  *
- * @throws {QuorliteError} `address`, `configuration`; nothing listens then
+ * @throws {QuorliteError} `address` or `configuration`. No server is left running after an error.
  */
 export async function startServers(
   { http, grpc }: { readonly http: HttpSettings | null; readonly grpc?: GrpcSettings | undefined },
   parts: Parts,
   addressOf: (id: NodeId) => Promise<Address>,
 ): Promise<Servers> {
-  // Two servers share the file descriptors of the process.
+  // If both HTTP and gRPC are enabled, each gets half of the available file descriptors.
   const connectionsMax = Math.ceil(connectionsPossible() / (http && grpc ? 2 : 1));
   const { logger } = parts;
   const common = { logger, connectionsMax };
@@ -98,10 +99,10 @@ export async function startServers(
       throw error;
     }
   }
-  const known = (address: Address): Address =>
+  const withScheme = (address: Address): Address =>
     (http?.tls ?? null) === null ? address : secureClientAddress(address);
-  const httpUrl = server === null ? null : clientUrl(known(server.address));
-  const clientAddress = server === null ? '' : known(http?.advertise ?? server.address);
+  const httpUrl = server === null ? null : clientUrl(withScheme(server.address));
+  const clientAddress = server === null ? '' : withScheme(http?.advertise ?? server.address);
   return { httpUrl, clientAddress, grpcAddress, stop };
 }
 

@@ -44,10 +44,14 @@ export interface NodeSettings extends Omit<
   readonly tls: PeerTlsSettings | null;
   /** Whether stopping removes the node from its cluster, so that it restarts as a new node. */
   readonly leavesOnStop: boolean;
-  /** Configuration files for automatic backup and restore; null disables the feature. */
+  /** Path of the configuration file for automatic backups, or null to disable them. */
   readonly autoBackup: string | null;
+  /** Path of the configuration file for restoring a backup into a new cluster, or null. */
   readonly autoRestore: string | null;
-  /** Change data capture for `main`, as in rqlite's `-cdc-config`; null uses its settings. */
+  /**
+   * Where to send the row changes of the database `main`, in the format of rqlite's `-cdc-config`
+   * flag. If null, the database's own settings apply.
+   */
   readonly cdcConfig: string | null;
   /** Service discovery settings; null to use the `join` addresses. */
   readonly discovery: DiscoveryOptions | null;
@@ -57,6 +61,7 @@ export interface NodeSettings extends Omit<
 
 /** Time allowed for running requests to finish at shutdown. */
 const GRACE_MS = 10_000;
+/** Time allowed for transferring leadership at shutdown. */
 const HAND_OVER_MS = 2000;
 
 /** A running node with its servers. */
@@ -71,7 +76,7 @@ export interface StartedNode extends RunningNode {
  * Starts a node and its servers. The servers listen first, and answer `not-ready` until the node
  * has joined a cluster.
  *
- * @throws {QuorliteError} as `openNode`, and `configuration` when a certificate cannot be used
+ * @throws {QuorliteError} any error of `openNode`, or `configuration` if a certificate is invalid
  */
 export async function startNode(settings: NodeSettings): Promise<StartedNode> {
   const { logger, auth, sidecar } = settings;
@@ -142,7 +147,8 @@ function runServices(
   let failure: Error | null = null;
   const stopped = node.stopped.then(async (reason) => {
     await server.stop(0);
-    // The node was removed, after crashing while leaving or being unreachable for too long.
+    // `not-member` means that the cluster has already removed this node. That happens if the node
+    // crashed while it was leaving, or was unreachable for too long.
     const isRemoved = reason instanceof QuorliteError && reason.code === 'not-member';
     if (isRemoved && settings.leavesOnStop) await leaveCluster(node, logger);
     return reason ?? failure;
@@ -161,19 +167,23 @@ function runServices(
     discovery === null
       ? Promise.resolve()
       : useDiscovery(node, { discovery, clientAddress }, settings);
-  let left: Promise<void> | null = null;
+  let stopping: Promise<void> | null = null;
   const stop = (): Promise<void> => {
     ending.abort();
-    left ??= Promise.all([delivered, replicated])
-      .then(() => leave(node, server, settings))
+    stopping ??= Promise.all([delivered, replicated])
+      .then(() => shutDown(node, server, settings))
       .then(() => archived)
       .then(() => found);
-    return left;
+    return stopping;
   };
   return { stopped, stop };
 }
 
-/** The discovery service of a node, or null. @throws {QuorliteError} `configuration` */
+/**
+ * Creates the client for the node's discovery service. Returns null if none is configured.
+ *
+ * @throws {QuorliteError} `configuration` if the discovery settings are invalid
+ */
 export function discoveryOf({
   discovery,
   peerAddress,
@@ -203,8 +213,8 @@ async function useDiscovery(
     clientUrl: clientAddress === '' ? '' : clientUrl(clientAddress),
   };
   discovery.listen?.({ address: node.peerAddress, secret: clusterSecret ?? '' }, ending.signal);
-  const mayFound = role === 'voter';
-  await guide({ node, discovery, self, mayFound, expect, logger }, ending.signal);
+  const mayBootstrap = role === 'voter';
+  await guide({ node, discovery, self, mayBootstrap, expect, logger }, ending.signal);
   const leader = () => (database.leader()?.id === id ? self : null);
   await keepReporting({ discovery, leader, logger }, ending.signal);
 }
@@ -223,10 +233,10 @@ function credentialsOf(joinAs: string | null, users: Users): string | null {
 }
 
 /**
- * Shuts down gracefully: fails `/readyz`, stops accepting connections, transfers leadership,
- * finishes running requests, and then closes the node.
+ * Shuts down gracefully. Makes `/readyz` report "not ready", stops accepting connections, transfers
+ * leadership, waits for running requests, and then closes the node.
  */
-async function leave(
+async function shutDown(
   node: RunningNode,
   server: Servers,
   { leavesOnStop, logger }: NodeSettings,
@@ -237,7 +247,7 @@ async function leave(
     if (role === 'leader') await node.database.transferLeadership(null, HAND_OVER_MS);
   } catch (error) {
     // No follower could take over. Any remaining nodes will elect a leader themselves.
-    logger.info?.('Leaving without handing leadership over', { reason: messageOf(error) });
+    logger.info?.('Stopping without transferring leadership', { reason: messageOf(error) });
   }
   await drained;
   if (leavesOnStop) await leaveCluster(node, logger);
@@ -248,6 +258,8 @@ async function leaveCluster(node: RunningNode, logger: NodeOptions['logger']): P
   try {
     await node.leaveCluster();
   } catch (error) {
-    logger.error?.('This node may still be a member of its cluster', { reason: messageOf(error) });
+    logger.error?.('Cannot leave the cluster. This node may still be a member', {
+      reason: messageOf(error),
+    });
   }
 }

@@ -1,4 +1,7 @@
-/** Tests automatic backup and restore with real nodes and an S3-compatible service that fails. */
+/**
+ * Tests automatic backup and restore with real nodes and an S3-compatible service, including a
+ * crash of that service.
+ */
 
 import assert from 'node:assert/strict';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -14,7 +17,7 @@ import type { Quorlite } from '../../src/index.ts';
 import { until } from '../cluster/nodes.ts';
 import { ObjectStorage, skip } from './object-storage.ts';
 
-/** Large changes take long on a busy machine. */
+/** A generous timeout, because large writes and uploads are slow on a busy machine. */
 const LONG_MS = 60_000;
 
 /** The size of the first part of a multipart upload. */

@@ -9,8 +9,8 @@ export interface Client {
   create(table: string): Promise<unknown>;
   insert(table: string, value: string): Promise<unknown>;
   values(table: string): Promise<unknown[]>;
-  /** Inserts `values` in a transaction. Commits if `ends` is true, and rolls back otherwise. */
-  transact(table: string, values: readonly string[], ends: boolean): Promise<void>;
+  /** Inserts `values` in a transaction. Commits if `commits` is true, and rolls back otherwise. */
+  transact(table: string, values: readonly string[], commits: boolean): Promise<void>;
   close(): unknown;
 }
 

@@ -86,7 +86,7 @@ test('results and errors match @libsql/client over HTTP', { skip }, async () => 
   }
 });
 
-test('clients use the database that their URL names', { skip }, async () => {
+test('a client can select a database in its URL', { skip }, async () => {
   await using cluster = await LibraryCluster.start(1);
   const db = cluster.node(0);
   await db.databases.create('shop');
@@ -104,7 +104,7 @@ test('clients use the database that their URL names', { skip }, async () => {
   assert.deepEqual(await db.query(tables), []);
 });
 
-/** Returns the observable fields of a call's result, or its error code. */
+/** Returns a call's result as plain JSON data, or its error code if it failed. */
 async function outcomeOf(call: Promise<unknown>): Promise<unknown> {
   try {
     const result = await call;

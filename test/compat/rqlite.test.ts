@@ -49,7 +49,7 @@ before(async () => {
 });
 after(() => cluster?.[Symbol.asyncDispose]());
 
-test('rqlite-js reads at every level, and binds parameters', { skip }, async () => {
+test('rqlite-js reads at every consistency level, and binds parameters', { skip }, async () => {
   const db = new rqlite.DataApiClient(urls);
   await db.execute('CREATE TABLE city (id INTEGER PRIMARY KEY, name TEXT)');
   const written = await db.execute([
@@ -63,7 +63,8 @@ test('rqlite-js reads at every level, and binds parameters', { skip }, async () 
   ];
   for (const level of [undefined, 'weak', 'linearizable', 'strong'])
     assert.deepEqual((await db.query('SELECT * FROM city', { level })).toArray(), rows, level);
-  // The client queries the nodes in turn, and each may lag briefly.
+  // The client sends each query to the next node. Poll, because a follower may not have the rows
+  // yet.
   for (const _ of urls)
     await until('the rows', async () => {
       const found = (await db.query('SELECT * FROM city', { level: 'none' })).toArray();
@@ -103,7 +104,7 @@ test('rqlite-js loads backups and SQL', { skip }, async () => {
 });
 
 test(
-  'the programs in the README of rqlite-js run, the last one with a user',
+  'the examples in the rqlite-js README run, including the one with authentication',
   { skip },
   async () => {
     const readme = readFileSync(path.join(PACKAGES, 'rqlite-js/README.md'), 'utf8');

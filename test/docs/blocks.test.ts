@@ -8,21 +8,22 @@ import { runPage } from './run.ts';
 const pages = readPages();
 const fence = (info: string, code: string): string => `~~~${info}\n${code}\n~~~\n`;
 
-test('each block is run or marked, and marked commands are valid', async (context) => {
+test('each code block is run, or is marked "Not run" and has valid commands', async (context) => {
   const counts: Record<string, number> = {};
   for (const { place, kind, language, code } of pages.flatMap(({ blocks }) => blocks)) {
-    assert(kind !== 'untested', `${place} is neither run nor marked: see CONTRIBUTING.md`);
+    assert(kind !== 'untested', `The code block at ${place} is untested. See CONTRIBUTING.md`);
     const commands = kind === 'marked' && language === 'sh' ? commandsOf(code) : [];
     for (const command of commands) await parseCommand(command);
     const name = commands.length > 0 ? 'parsed' : kind;
     counts[name] = (counts[name] ?? 0) + 1;
   }
-  for (const { path, prose } of pages) assert(!prose.includes('```'), `${path}: malformed fence`);
+  for (const { path, prose } of pages)
+    assert(!prose.includes('```'), `${path}: malformed code fence`);
   assert((counts['sh'] ?? 0) > 40);
   context.diagnostic(JSON.stringify(counts));
 });
 
-test('a wrong example fails', async () => {
+test('the test runner detects a broken example', async () => {
   const run = async (text: string): Promise<void> => runPage(parsePage('a.md', text));
   await assert.rejects(run(fence('sh', 'false\ntrue')), /a\.md:1\s+Exit code: 1/);
   await assert.rejects(run(fence('js', 'missing();')), /missing is not defined/);

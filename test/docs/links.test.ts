@@ -22,7 +22,7 @@ test('each relative link leads to a file and a heading that exist', () => {
   assert.deepEqual(broken, []);
 });
 
-test('each source file that a page names exists', () => {
+test('each source file mentioned in the documentation exists', () => {
   const missing = [...pages].flatMap(([path, prose]) =>
     [...prose.matchAll(/`((?:src|sim|test|scripts|bench)\/[\w./-]+)`/g)]
       .filter(([, file = '']) => !existsSync(join(ROOT, file)))

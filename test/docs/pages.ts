@@ -1,4 +1,7 @@
-/** Reads the Markdown files of the repository. CONTRIBUTING.md describes the kinds of blocks. */
+/**
+ * Reads the repository's Markdown files and extracts their code blocks. CONTRIBUTING.md describes
+ * how each kind of code block is tested.
+ */
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,7 +15,7 @@ export interface Block {
   readonly place: string;
   readonly language: string;
   readonly kind: 'sh' | 'js' | 'file' | 'output' | 'marked' | 'untested';
-  /** The text after the language: `new`, `file=NAME`, or nothing. */
+  /** The text after the language name on the opening fence: `new`, `file=NAME`, or nothing. */
   readonly attribute: string;
   readonly code: string;
 }
@@ -35,7 +38,7 @@ export function readPages(): readonly Page[] {
     .map((path) => parsePage(path, readFileSync(join(ROOT, path), 'utf8')));
 }
 
-/** Finds the blocks of a page, and decides how each is tested. */
+/** Finds the code blocks in a Markdown file, and decides how each is tested. */
 export function parsePage(path: string, text: string): Page {
   const blocks: Block[] = [];
   for (const match of text.matchAll(BLOCK)) {

@@ -1,4 +1,7 @@
-/** Checks `quorlite` commands that cannot run against the parser of the command line. */
+/**
+ * Some `quorlite` commands in the documentation cannot be run in a test. This module checks that
+ * the command-line parser at least accepts them.
+ */
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -18,7 +21,10 @@ export function commandsOf(script: string): readonly (readonly string[])[] {
   );
 }
 
-/** Rejects an unknown command, flag or argument. For `serve` it also checks the values. */
+/**
+ * Parses a command without running it, and rejects an unknown command, flag or argument. For
+ * `quorlite serve`, it also validates the flag values.
+ */
 export async function parseCommand(args: readonly string[]): Promise<void> {
   const parsed = new Error('The command is valid');
   const program = makeProgram(() => {}).hook('preAction', (_, command) => {

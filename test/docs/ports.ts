@@ -7,13 +7,13 @@ const PORTS: readonly number[] = [
 ];
 const PORT = new RegExp(String.raw`\b(?:${PORTS.join('|')})\b`, 'g');
 
-/** Returns the start of a range of free ports that no other page has. */
+/** Reserves a range of free ports for the examples of one page, and returns the first port. */
 export async function findPortRange(): Promise<number> {
   const [first = 0] = await findFreePorts(PORTS.length);
   return first;
 }
 
-/** Replaces the ports in a text by those of the range that starts at `first`. */
+/** Replaces the example ports in `text` with ports from the range that starts at `first`. */
 export function replacePorts(text: string, first: number): string {
   return text.replaceAll(PORT, (port) => String(first + PORTS.indexOf(Number(port))));
 }

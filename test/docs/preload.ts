@@ -1,6 +1,7 @@
 /**
- * Runs first in each Node process of an example. It resolves `quorlite` to the sources (with
- * QUORLITE_TEST_BUILT=1, to `dist`), and replaces the default ports of the command line.
+ * Preloaded into every Node process that a documentation example starts. It resolves imports of
+ * `quorlite` to `src` (or to `dist` if QUORLITE_TEST_BUILT=1), and replaces the CLI's default ports
+ * with the ports reserved for the test.
  */
 
 import { readFileSync } from 'node:fs';
@@ -27,7 +28,8 @@ registerHooks({
   load(url, context, next) {
     const loaded = next(url, context);
     if (!url.startsWith(`${ROOT}src/cli/`)) return loaded;
-    // A call instead of the new number keeps the source constant, so the compile cache stays valid.
+    // Wrap each default address in a call that replaces its port at run time. Inserting the port
+    // itself would change the source on every run, and invalidate Node's compile cache.
     const source = readFileSync(new URL(url), 'utf8');
     return { ...loaded, source: source.replaceAll(/'(?:[\w.]*:)?\d{4,5}'/g, 'docsAddress($&)') };
   },

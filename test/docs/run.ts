@@ -1,4 +1,4 @@
-/** Runs the blocks of a page in order, in one shell and one temporary directory. */
+/** Runs the code blocks of a Markdown page in order, in one shell and one temporary directory. */
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -16,7 +16,10 @@ import { findPortRange, replacePorts } from './ports.ts';
 const TIMEOUT_MS = 120_000;
 const SEPARATOR = '-- next block --';
 
-/** A page with this link gets the cluster and the table that the linked page creates. */
+/**
+ * A page that contains this link assumes the cluster and the table from getting-started.md. The
+ * test creates them before it runs the page's examples.
+ */
 const NEEDS_CLUSTER = '[example cluster](getting-started.md';
 const TABLE = `CREATE TABLE city (id INTEGER PRIMARY KEY, name TEXT UNIQUE);
   INSERT INTO city (name) VALUES ('Oslo'), ('Bergen')`;
@@ -39,19 +42,26 @@ export async function runPage(page: Page): Promise<void> {
       const output = outputs[part] ?? '';
       const message = `${block.place} printed:\n${output}`;
       if (next?.kind === 'output') assert(matches(next.code, output), message);
-      // The HTTP API reports the error of a statement with status 200.
+      // A failed SQL statement still gets HTTP status 200, so curl succeeds. Look for the error in
+      // the output instead.
       else assert.doesNotMatch(output, /"error": ?"[^"]/, message);
     }
   }
 }
 
-/** Ignores white space. `…` in the shown output matches any text. */
+/**
+ * Whether the actual `output` matches the output `shown` in the documentation. White space is
+ * ignored, and `…` in `shown` matches any text.
+ */
 function matches(shown: string, output: string): boolean {
   const pattern = shown.replaceAll(/\s/g, '').replaceAll(/[$()*+.?[\\\]^{|}]/g, String.raw`\$&`);
   return new RegExp(`^${pattern.replaceAll('…', '.*')}$`).test(output.replaceAll(/\s/g, ''));
 }
 
-/** Consecutive JavaScript blocks are one step. Each other block is a step of its own. */
+/**
+ * Groups code blocks into steps. Consecutive JavaScript blocks form one step, and run as one
+ * program. Every other block is a separate step.
+ */
 function stepsOf(blocks: readonly Block[]): readonly (readonly [Block, ...Block[]])[] {
   const steps: [Block, ...Block[]][] = [];
   for (const block of blocks.filter(({ kind }) => kind !== 'output')) {
@@ -76,7 +86,8 @@ async function runScript(script: string, directory: string, firstPort: number): 
   const launcher = `#!/bin/sh\nexec node '${MAIN}' "$@"\n`;
   writeFileSync(join(directory, 'quorlite'), launcher, { mode: 0o755 });
   writeFileSync(join(directory, '.curlrc'), 'fail\nsilent\nshow-error\n');
-  // The pipe on descriptor 3 closes if the test process dies. The shell then kills its own group.
+  // If the test process dies, the pipe on descriptor 3 closes. The shell then kills its process
+  // group, so that no example keeps running.
   const watchdog = '( (read -r <&3 || kill -9 0) & )';
   const report = `trap 'tail -n 5 "$HOME"/.out-* >&2' EXIT`;
   const shell = spawn('bash', ['-euo', 'pipefail', '-c', `${watchdog}\n${report}\n${script}`], {

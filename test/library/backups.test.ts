@@ -21,7 +21,7 @@ before(async () => {
 
 after(() => rm(root, { recursive: true, force: true }));
 
-/** Writes a configuration file for the folder of this test. */
+/** Writes a backup configuration that points to the test's backup folder, and returns its path. */
 async function configure(name: string, fields: object): Promise<string> {
   const file = join(root, `${name}.json`);
   const sub = { dir: folder, name };

@@ -24,7 +24,7 @@ function pairsOf(text: string, pattern: RegExp): (readonly [string, string])[] {
   return [...text.matchAll(pattern)].map(([, name = '', value = '']) => [name, value]);
 }
 
-/** Asserts that `serve` knows these options, and accepts them for a cluster of three. */
+/** Asserts that `quorlite serve` accepts these options, and that they describe three nodes. */
 function assertAccepted(
   variables: readonly (readonly [string, string])[],
   file: OptionSources['file'] = null,
@@ -50,11 +50,11 @@ test('systemd-analyze verify accepts the unit without a warning', { skip }, () =
   assert.doesNotMatch(stderr, /quorlite/);
 });
 
-test('serve accepts the configuration file of the unit', () => {
+test('serve accepts the configuration file of the systemd unit', () => {
   assertAccepted([], readConfigFile(join(ROOT, 'deploy/systemd/quorlite.toml')));
 });
 
-test('serve accepts the variables of the compose file', () => {
+test('serve accepts the environment variables in the Docker Compose file', () => {
   assertAccepted(pairsOf(read('deploy/docker/compose.yaml'), /^ +(QUORLITE_\w+): '?(.*?)'?$/gm));
 });
 

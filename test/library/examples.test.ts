@@ -1,4 +1,4 @@
-/** Runs every `@example` in the comments of the library on a cluster of three. */
+/** Runs every `@example` in the library's doc comments on a three-node cluster. */
 
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';

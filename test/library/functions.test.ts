@@ -107,7 +107,8 @@ test('an endless function blocks neither other reads nor the leader', async () =
   assert.deepEqual(await db.query`SELECT slug('A B') AS slug`, [{ slug: 'a-b' }]);
   abort.abort(new Error('enough'));
   await assert.rejects(endless, /enough/);
-  // This write runs for longer than an election timeout.
+  // This write runs for longer than an election timeout. If it blocked the leader's heartbeats,
+  // another node would become leader.
   const write = db.execute`UPDATE article SET title = endless()`;
   await assert.rejects(write, {
     message: /did not stop in time, and its worker thread was terminated$/,

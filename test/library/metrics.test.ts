@@ -34,7 +34,7 @@ async function declared(): Promise<readonly (readonly [name: string, row: string
   ]);
 }
 
-test('docs/monitoring.md has every metric, and no other', async () => {
+test('docs/monitoring.md lists exactly the metrics that a node exports', async () => {
   const rows = (await declared()).map(([, row]) => row);
   const documented = (await read('docs/monitoring.md')).match(/^\| `\w+_\w+` \|.*$/gm) ?? [];
   assert(rows.length > 40);
@@ -51,13 +51,13 @@ test('the alerts and the dashboard use only existing metrics', async () => {
   }
 });
 
-test('/metrics has series per database, and bad requests cannot inflate them', async () => {
+test('/metrics has series per database, and unknown paths do not each add one', async () => {
   await db.databases.create('shop');
   await db.database('shop').execute`CREATE TABLE article (name TEXT)`;
   const before = (await get('/metrics')).split('\n').length;
   assert.match(await get('/metrics'), /^quorlite_database_bytes{database="shop"} 8192$/m);
   for (let at = 0; at < 50; at++) await get(`/no/such/path/${at}?db=none${at}`);
   const after = await get('/metrics');
-  assert(after.split('\n').length < before + 50, 'clients cannot add series');
+  assert(after.split('\n').length < before + 50, 'each unknown path added a new time series');
   assert.match(after, /^quorlite_http_errors_total{status="404",code=""} 50$/m);
 });

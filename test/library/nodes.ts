@@ -53,7 +53,7 @@ export class LibraryCluster implements AsyncDisposable {
     return mkdtemp(join(this.root, 'folder-'));
   }
 
-  /** Returns the index of the leader. */
+  /** Returns the leader's position in `nodes`. */
   async leader(): Promise<number> {
     const leader = await this.node(0).cluster.leader();
     return Number(leader?.id.slice(1)) - 1;

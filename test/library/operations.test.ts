@@ -23,7 +23,10 @@ async function databases(): Promise<readonly string[]> {
   return (await cluster.node(0).databases.list()).map(({ name }) => name);
 }
 
-/** Leaves out the checks whose results depend on this machine. */
+/**
+ * Formats the errors and warnings, one per line. Omits warnings about the disk and the clock, which
+ * depend on the machine that runs the test.
+ */
 function problemsOf(findings: readonly Finding[]): string {
   return findings
     .filter(
@@ -89,7 +92,7 @@ test('doctor exits with 1 after a warning only with --strict', (t) => {
   assert.equal(report(findings, { json: false, strict: true }), 1);
 });
 
-test('doctor cluster reports a chain that lacks a member, until it is back', async () => {
+test('doctor cluster reports a missing chain member until that node restarts', async () => {
   const healthy = async (): Promise<true | null> =>
     problemsOf(await checkCluster(resolveOptions(accessOptions, NO_SOURCES), url)) === '' || null;
   await cluster.node(0).databases.create('prices', { protocol: 'chain' });

@@ -18,7 +18,7 @@ test('concurrent transactions on all nodes each increment a counter once', async
   assert.deepEqual(rows, [{ n: 80 }]);
 });
 
-test('a transaction fails when its leader stops, and is applied once on retry', async () => {
+test('a transaction fails when the leader changes, and is applied once on retry', async () => {
   await using cluster = await LibraryCluster.start(3);
   await cluster.node(0).execute`CREATE TABLE t (n INTEGER)`;
   const at = await cluster.leader();
@@ -52,7 +52,7 @@ test('a read-only transaction sees one snapshot during concurrent writes', async
   assert.equal((await db.query`SELECT * FROM t`).length, 2);
 });
 
-test('savepoints, and an error that makes SQLite roll back the transaction', async () => {
+test('an error undoes only its savepoint, but OR ROLLBACK undoes the transaction', async () => {
   await using cluster = await LibraryCluster.start(1);
   const db = cluster.node(0);
   await db.execute`CREATE TABLE t (n UNIQUE)`;

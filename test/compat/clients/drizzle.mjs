@@ -36,7 +36,7 @@ export function open(target) {
       const table = tableOf(name);
       return (await db.select().from(table).orderBy(table.id)).map((row) => row.value);
     },
-    transact: async (name, values, ends) => {
+    transact: async (name, values, commits) => {
       const table = tableOf(name);
       const rolledBack = (error) => {
         if (error.message !== 'Rollback') throw error;
@@ -50,7 +50,7 @@ export function open(target) {
               inner.rollback();
             })
             .catch(rolledBack);
-          if (!ends) outer.rollback();
+          if (!commits) outer.rollback();
         })
         .catch(rolledBack);
     },

@@ -13,10 +13,10 @@ export function open(url) {
     insert: (table, value) => db(table).insert({ value }),
     values: async (table) =>
       (await db(table).select('value').orderBy('id')).map((row) => row.value),
-    transact: async (table, values, ends) => {
+    transact: async (table, values, commits) => {
       const transaction = await db.transaction();
       for (const value of values) await transaction(table).insert({ value });
-      if (ends) await transaction.commit();
+      if (commits) await transaction.commit();
       else await transaction.rollback();
     },
     close: () => db.destroy(),

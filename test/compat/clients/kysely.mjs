@@ -19,10 +19,10 @@ export function open(target) {
       const rows = await db.selectFrom(table).select('value').orderBy('id').execute();
       return rows.map((row) => row.value);
     },
-    transact: async (table, values, ends) => {
+    transact: async (table, values, commits) => {
       const transaction = db.transaction().execute(async (inside) => {
         for (const value of values) await inside.insertInto(table).values({ value }).execute();
-        if (!ends) throw new Error('roll back');
+        if (!commits) throw new Error('roll back');
       });
       await transaction.catch((error) => {
         if (error.message !== 'roll back') throw error;

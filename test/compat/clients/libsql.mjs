@@ -11,7 +11,7 @@ export function open(target) {
       const { rows } = await client.execute(`SELECT value FROM ${table} ORDER BY id`);
       return rows.map((row) => row.value);
     },
-    transact: async (table, values, ends) => {
+    transact: async (table, values, commits) => {
       const transaction = await client.transaction('write');
       try {
         for (const value of values) {
@@ -20,7 +20,7 @@ export function open(target) {
             args: [value],
           });
         }
-        if (ends) await transaction.commit();
+        if (commits) await transaction.commit();
         else await transaction.rollback();
       } finally {
         transaction.close();

@@ -19,10 +19,10 @@ export function open(url) {
       const { rows } = await (await connected).queryRaw({ sql, args: [], argTypes: [] });
       return rows.map(([value]) => value);
     },
-    transact: async (table, values, ends) => {
+    transact: async (table, values, commits) => {
       const transaction = await (await connected).startTransaction();
       for (const value of values) await transaction.executeRaw(insertOf(table, value));
-      if (ends) await transaction.commit();
+      if (commits) await transaction.commit();
       else await transaction.rollback();
     },
     close: async () => (await connected).dispose(),

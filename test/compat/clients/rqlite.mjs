@@ -17,11 +17,11 @@ export function open(url) {
       const results = await client.query(`SELECT value FROM ${table} ORDER BY id`);
       return results.toArray().map((row) => row.value);
     },
-    transact: async (table, values, ends) => {
+    transact: async (table, values, commits) => {
       const statements = values.map((value) => insertInto(table, value));
-      const all = ends ? statements : [...statements, 'roll back'];
+      const all = commits ? statements : [...statements, 'roll back'];
       await run(all, { transaction: true }).catch((error) => {
-        if (ends || !error.message.startsWith('near "roll"')) throw error;
+        if (commits || !error.message.startsWith('near "roll"')) throw error;
       });
     },
     close: () => {},

@@ -11,10 +11,10 @@ export function open(url) {
       const statement = await client.prepare(`SELECT value FROM ${table} ORDER BY id`);
       return (await statement.all()).map((row) => row.value);
     },
-    transact: async (table, values, ends) => {
+    transact: async (table, values, commits) => {
       const transaction = client.transaction(async () => {
         for (const value of values) await run(`INSERT INTO ${table} (value) VALUES (?)`, value);
-        if (!ends) throw new Error('roll back');
+        if (!commits) throw new Error('roll back');
       });
       await transaction().catch((error) => {
         if (error.message !== 'roll back') throw error;
