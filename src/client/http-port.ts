@@ -5,6 +5,7 @@ import type { BackupAnswer, BackupQuestion } from '../api/backup.ts';
 import type { ChangesQuestion } from '../api/changes.ts';
 import { type Cluster, type ClusterMember, memberOf } from '../api/cluster.ts';
 import type { Databases } from '../api/databases.ts';
+import { DEFAULTS, questionOf } from '../api/options.ts';
 import type { Answer, Outcome, Port, Question } from '../api/port.ts';
 import { RequestNames } from '../api/request-names.ts';
 import type { Users } from '../api/users.ts';
@@ -57,7 +58,7 @@ export class HttpPort implements Port, AsyncDisposable {
   readonly #close: () => void;
   /** Sends a request to the database. */
   readonly #send: Send;
-  #names: RequestNames | null = null;
+  readonly #names = new RequestNames(() => this.#newestIndex());
 
   constructor(sender: Sender, { name, close }: HttpPortOptions) {
     this.#sender = sender;
@@ -107,7 +108,6 @@ export class HttpPort implements Port, AsyncDisposable {
   }
 
   execute(question: Question): Promise<Answer> {
-    this.#names ??= new RequestNames(() => this.#newestIndex(question));
     return this.#names.send(({ client, number, received, since }) => {
       return this.#ask(question, { key: `quorlite:${client}:${number}:${received}:${since}` });
     });
@@ -200,10 +200,9 @@ export class HttpPort implements Port, AsyncDisposable {
   }
 
   /** Returns the index of a recently committed log entry, using a linearizable read. */
-  async #newestIndex(question: Question): Promise<number> {
+  async #newestIndex(): Promise<number> {
     const statements = [{ sql: 'SELECT 1', positional: [], named: [] }];
-    const alone = { isAtomic: false, transaction: null, mayStayOpen: false };
-    const read = { ...question, ...alone, statements, level: 'linearizable' } as const;
+    const read = questionOf(statements, { level: 'linearizable' }, DEFAULTS);
     return (await this.#ask(read)).index;
   }
 }

@@ -229,3 +229,14 @@ test('connect() rejects invalid node addresses', () => {
   for (const nodes of [[], ['ftp://a'], ['http://']])
     assert.throws(() => connect({ nodes }), { code: 'configuration' });
 });
+
+test('renewing a session does not use the abort signal of an earlier write', async () => {
+  await using server = await FakeServer.start((_seen, count) =>
+    count === 2 ? refusal(409, 'expired', 'forgotten') : DONE,
+  );
+  await using db = clientOf([server]);
+  const abort = new AbortController();
+  await db.execute(WRITE, [], { signal: abort.signal });
+  abort.abort();
+  assert.equal((await db.execute(WRITE)).rowsAffected, 1);
+});
