@@ -43,6 +43,8 @@ export interface Answer {
   readonly status: number;
   /** The response body. Empty if the body is returned in `stream` instead. */
   readonly text: string;
+  /** The response body as raw bytes. Empty if the body is returned in `stream` instead. */
+  readonly bytes: Uint8Array;
   /** The body of a successful streaming request, else null. The caller must read or destroy it. */
   readonly stream: IncomingMessage | null;
   /** The API address of the node that executed the request. Empty if not reported. */
@@ -121,7 +123,8 @@ export class Connections {
     request.on('error', fail);
     request.on('response', (response) => {
       const { statusCode = 0 } = response;
-      if (asked.streams && statusCode === 200) settle(answerOf(response, '', response));
+      if (asked.streams && statusCode === 200)
+        settle(answerOf(response, Buffer.alloc(0), response));
       else collect(response, settle, fail);
     });
     return promise;
@@ -176,13 +179,13 @@ function collect(
   response.on('data', (chunk: Buffer) => chunks.push(chunk));
   response.on('error', fail);
   response.on('end', () => {
-    settle(answerOf(response, Buffer.concat(chunks).toString('utf8'), null));
+    settle(answerOf(response, Buffer.concat(chunks), null));
   });
 }
 
 function answerOf(
   { statusCode = 0, headers }: IncomingMessage,
-  text: string,
+  bytes: Buffer,
   stream: IncomingMessage | null,
 ): Answer {
   const header = (name: string): string => {
@@ -192,7 +195,8 @@ function answerOf(
   return {
     kind: 'answered',
     status: statusCode,
-    text,
+    text: bytes.toString('utf8'),
+    bytes,
     stream,
     servedBy: header('x-rqlite-served-by'),
     index: Number(header('x-quorlite-index')),

@@ -24,6 +24,8 @@ export interface FakeAnswer {
   readonly status?: number;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body: string;
+  /** Whether to close the connection after sending `body`. */
+  readonly closes?: boolean;
 }
 
 /** An HTTP server whose responses are scripted by the test. */
@@ -96,6 +98,7 @@ export class FakeServer implements AsyncDisposable {
     }
     response.writeHead(answer.status ?? 200, answer.headers ?? {});
     if (answer.headers?.['Content-Length'] === undefined) response.end(answer.body);
+    else if (answer.closes === true) response.write(answer.body, () => response.destroy());
     else response.write(answer.body);
   }
 }

@@ -1,5 +1,4 @@
 import { addAbortSignal, Readable } from 'node:stream';
-import { buffer } from 'node:stream/consumers';
 
 import type { BackupAnswer, BackupQuestion } from '../api/backup.ts';
 import type { ChangesQuestion } from '../api/changes.ts';
@@ -9,7 +8,7 @@ import { DEFAULTS, questionOf } from '../api/options.ts';
 import type { Answer, Outcome, Port, Question } from '../api/port.ts';
 import { RequestNames } from '../api/request-names.ts';
 import type { Users } from '../api/users.ts';
-import { ByteReader, NO_BYTES } from '../base/bytes.ts';
+import { ByteReader } from '../base/bytes.ts';
 import { messageOf, QuorliteError } from '../base/errors.ts';
 import type { HistoryPart } from '../changes/history-files.ts';
 import { readRecords } from '../changes/record.ts';
@@ -161,9 +160,9 @@ export class HttpPort implements Port, AsyncDisposable {
   async changes({ after, timeoutMs, signal }: ChangesQuestion): Promise<HistoryPart> {
     const since = after === null ? '' : `&since=${after}`;
     const target = `/db/changes?format=records&timeout=${timeoutMs}ms${since}`;
-    const task = { method: 'GET', target, body: null, signal, streams: true } as const;
-    const { stream, index } = await this.#send({ ...task, timeoutMs: timeoutMs + CHANGES_MS });
-    const reader = new ByteReader(stream === null ? NO_BYTES : await buffer(stream));
+    const task = { method: 'GET', target, body: null, signal } as const;
+    const { bytes, index } = await this.#send({ ...task, timeoutMs: timeoutMs + CHANGES_MS });
+    const reader = new ByteReader(bytes);
     const records = readRecords(reader);
     if (!reader.failed) return { records, through: index };
     throw new QuorliteError(

@@ -4,7 +4,7 @@ import { createServer } from 'node:net';
 import { test } from 'node:test';
 
 import type { Quorlite } from '../api/quorlite.ts';
-import { connect, type ConnectOptions } from './connect.ts';
+import { connect, type ConnectOptions, portTo } from './connect.ts';
 import { answerOf, DONE, FakeServer, refusal, type Script } from './fake-server.suite.ts';
 
 function clientOf(
@@ -239,4 +239,14 @@ test('renewing a session does not use the abort signal of an earlier write', asy
   await db.execute(WRITE, [], { signal: abort.signal });
   abort.abort();
   assert.equal((await db.execute(WRITE)).rowsAffected, 1);
+});
+
+test('a request for changes is retried if its response is cut off', async () => {
+  const cutOff = { body: 'x', headers: { 'Content-Length': '1000' }, closes: true };
+  await using server = await FakeServer.start((_seen, count) =>
+    count === 1 ? cutOff : { body: '', headers: { 'X-QUORLITE-INDEX': '7' } },
+  );
+  await using port = portTo({ nodes: [server.url], discover: false });
+  const part = await port.changes({ after: 1, timeoutMs: 30_000, signal: null });
+  assert.deepEqual(part, { records: [], through: 7 });
 });
