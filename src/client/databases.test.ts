@@ -2,7 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { connect } from './connect.ts';
+import { databasesOf } from './databases.ts';
 import { FakeServer, refusal } from './fake-server.suite.ts';
+import type { Task } from './sender.ts';
 
 async function* pieces(): AsyncGenerator<Uint8Array> {
   yield Buffer.from('one ');
@@ -50,4 +52,29 @@ test('requests carry the name of the selected database', async () => {
     server.seen.map(({ target }) => target),
     ['/v3/pipeline?timeout=30000ms&db=a%26b', '/nodes?ver=2&nonvoters&db=%C3%B6', '/databases'],
   );
+});
+
+test('requests that copy a database wait for a slow node instead of being resent', async () => {
+  const tasks: Task[] = [];
+  const databases = databasesOf((task) => {
+    tasks.push(task);
+    return Promise.reject(new Error('not sent'));
+  });
+  await assert.rejects(databases.fork('a', 'b'));
+  await assert.rejects(databases.rename('a', 'b'));
+  await assert.rejects(databases.configure('a', { protocol: 'chain' }));
+  await assert.rejects(databases.configure('a', { changes: true }));
+  assert.deepEqual(
+    tasks.map((task) => task.usesFullTimeout),
+    [true, true, true, false],
+  );
+});
+
+test('a copy or upload gives up within a minute if no node is reachable', async (t) => {
+  let nowMs = performance.now();
+  t.mock.method(performance, 'now', () => nowMs);
+  await using db = connect({ nodes: ['127.0.0.1:1'], connectTimeoutMs: 30_000 });
+  const calls = [db.databases.fork('a', 'b'), db.databases.load('a', pieces())];
+  nowMs += 60_000;
+  await Promise.all(calls.map((call) => assert.rejects(call, { code: 'no-leader' })));
 });

@@ -4,8 +4,11 @@ import { type DatabaseInfo, type Databases, piecesOf } from '../api/databases.ts
 import type { Send, Task } from './sender.ts';
 
 const CHANGE_MS = 30_000;
-/** Time limit for copying or uploading a database, which can be of any size. */
-const COPY_MS = 86_400_000;
+/**
+ * Copying or uploading a large database may take hours, so one attempt may last a day. Retries end
+ * much sooner, so that a call does not hang for a day if the cluster is unreachable.
+ */
+const COPY_LIMITS = { timeoutMs: 86_400_000, retryForMs: CHANGE_MS, usesFullTimeout: true };
 
 /** Implements the `Databases` API over HTTP. */
 export function databasesOf(send: Send): Databases {
@@ -13,15 +16,15 @@ export function databasesOf(send: Send): Databases {
     method: Task['method'],
     name: string,
     action = '',
-    body: Task['body'] = null,
+    { settings, copies = false }: { readonly settings?: object; readonly copies?: boolean } = {},
   ): Promise<void> => {
     const target = `/databases/${encodeURIComponent(name)}${action}`;
     // The server ignores idempotency keys on this route. The key only tells `send` that this is a
     // write. If a response is lost and the retry fails, `send` then reports `unknown-outcome`.
     const key = randomUUID();
-    const usesFullTimeout = action.startsWith('/fork');
-    const timeoutMs = usesFullTimeout ? COPY_MS : CHANGE_MS;
-    await send({ method, target, body, signal: null, timeoutMs, key, usesFullTimeout });
+    const body = settings === undefined ? null : JSON.stringify(settings);
+    const limits = copies ? COPY_LIMITS : { timeoutMs: CHANGE_MS, usesFullTimeout: false };
+    await send({ method, target, body, signal: null, key, ...limits });
   };
   return {
     list: async () => {
@@ -30,12 +33,13 @@ export function databasesOf(send: Send): Databases {
       return (JSON.parse(text) as { readonly databases: readonly DatabaseInfo[] }).databases;
     },
     create: (name, settings) =>
-      settings === undefined
-        ? change('PUT', name)
-        : change('POST', name, '/create', JSON.stringify(settings)),
-    configure: (name, settings) => change('POST', name, '/settings', JSON.stringify(settings)),
-    rename: (name, to) => change('POST', name, `/rename?to=${encodeURIComponent(to)}`),
-    fork: (name, to) => change('POST', name, `/fork?to=${encodeURIComponent(to)}`),
+      settings === undefined ? change('PUT', name) : change('POST', name, '/create', { settings }),
+    configure: (name, settings) =>
+      change('POST', name, '/settings', { settings, copies: settings.protocol !== undefined }),
+    rename: (name, to) =>
+      change('POST', name, `/rename?to=${encodeURIComponent(to)}`, { copies: true }),
+    fork: (name, to) =>
+      change('POST', name, `/fork?to=${encodeURIComponent(to)}`, { copies: true }),
     load: async (name, source) => {
       await upload(send, `/databases/${encodeURIComponent(name)}/load`, piecesOf(source));
     },
@@ -64,6 +68,6 @@ export async function upload(
     }
   };
   const task = { method: 'POST', target, body: body(), key: randomUUID() } as const;
-  const asked = { ...task, signal: broken.signal, timeoutMs: COPY_MS, usesFullTimeout: true };
+  const asked = { ...task, signal: broken.signal, ...COPY_LIMITS };
   return (await send(asked)).text;
 }

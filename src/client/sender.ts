@@ -28,6 +28,8 @@ export interface Task {
   readonly body: Body;
   /** Time limit for the request, including all retries. */
   readonly timeoutMs: number;
+  /** No retry starts once this much time has passed. Default: `timeoutMs`. */
+  readonly retryForMs?: number;
   readonly signal: AbortSignal | null;
   /** The `Idempotency-Key` header. Without it, the request may be executed more than once. */
   readonly key?: string;
@@ -110,7 +112,9 @@ export class Sender {
    *   response and no retry could determine whether it was applied
    */
   async send(task: Task): Promise<Answer> {
-    const deadline = performance.now() + task.timeoutMs;
+    const startMs = performance.now();
+    const deadline = startMs + task.timeoutMs;
+    const retryDeadline = startMs + (task.retryForMs ?? task.timeoutMs);
     let pauseMs = PAUSE_MS;
     let doubt: QuorliteError | null = null;
     for (let tries = 1; ; tries++) {
@@ -127,11 +131,11 @@ export class Sender {
       const isUsedUp = outcome.kind !== 'unsent' && isStream(task.body);
       if (isRefused || isUsedUp) throw doubt === null || CERTAIN.has(error.code) ? error : doubt;
       if (tries % this.#endpoints.size === 0) {
-        if (performance.now() + pauseMs >= deadline) throw doubt ?? error;
+        if (performance.now() + pauseMs >= retryDeadline) throw doubt ?? error;
         await delay(pauseMs, undefined, task.signal === null ? {} : { signal: task.signal });
         pauseMs = Math.min(pauseMs * 2, PAUSE_MS_MAX);
       }
-      if (performance.now() >= deadline) throw doubt ?? error;
+      if (performance.now() >= retryDeadline) throw doubt ?? error;
     }
   }
 
