@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
 
 import type { UserDirectory } from '../access/directory.ts';
@@ -24,6 +25,7 @@ class FakeDatabase {
   }
 
   query(request: ReadRequest): Promise<Reply> {
+    request.reader?.whenLeft(() => {});
     return this.#answer(`query ${request.level}`, request);
   }
 
@@ -97,4 +99,10 @@ test('a read-only transaction sends only queries, without BEGIN or SAVEPOINT', a
     'query weak t1: SELECT 2',
     'abandon t2',
   ]);
+});
+
+test('a finished query leaves no listener on its abort signal', async () => {
+  const { signal } = new AbortController();
+  await open().db.query('SELECT 1', [], { signal });
+  assert.equal(getEventListeners(signal, 'abort').length, 0);
 });

@@ -6,6 +6,7 @@ import type { Databases } from '../api/databases.ts';
 import type { Answer, Outcome, Port, Question } from '../api/port.ts';
 import { RequestNames } from '../api/request-names.ts';
 import type { Users } from '../api/users.ts';
+import type { Reader } from '../base/reader.ts';
 import type { HistoryPart } from '../changes/history-files.ts';
 import type { Work } from '../command/command.ts';
 import type { Database } from '../db/database.ts';
@@ -75,7 +76,12 @@ export class NodePort implements Port {
     const database = await this.#find();
     if (!isTransaction && !database.onlyReads(question.statements)) return this.execute(question);
     const request = { ...this.#readOf(question), ...transactionOf(question) };
-    return this.#answer(await database.query(request), question);
+    const { signal } = question;
+    const reply =
+      signal === null
+        ? database.query(request)
+        : withReader(signal, (reader) => database.query({ ...request, reader }));
+    return this.#answer(await reply, question);
   }
 
   async *stream(question: Question): AsyncGenerator<Outcome, void, undefined> {
@@ -86,7 +92,8 @@ export class NodePort implements Port {
     ]);
     const level = question.level === 'none' ? 'none' : 'linearizable';
     const database = await this.#find();
-    const request = this.#readOf({ ...question, level, signal });
+    const reader = { whenLeft: whenAborted(signal) };
+    const request = { ...this.#readOf({ ...question, level }), reader };
     const pieces = new PieceReader(question.bigints);
     try {
       for await (const piece of queryInPieces(database, request)) yield pieces.read(piece);
@@ -108,8 +115,8 @@ export class NodePort implements Port {
 
   async changes({ after, timeoutMs, signal }: ChangesQuestion): Promise<HistoryPart> {
     const database = await this.#find();
-    const reader = signal === null ? undefined : { whenLeft: whenAborted(signal) };
-    return database.changes({ after, timeoutMs, reader });
+    if (signal === null) return database.changes({ after, timeoutMs });
+    return withReader(signal, (reader) => database.changes({ after, timeoutMs, reader }));
   }
 
   abandon(transaction: string): void {
@@ -143,7 +150,7 @@ export class NodePort implements Port {
   }
 
   #readOf(question: Question): ReadRequest {
-    const { level, timeoutMs, maxStalenessMs, atLeastIndex, signal } = question;
+    const { level, timeoutMs, maxStalenessMs, atLeastIndex } = question;
     return {
       work: workOf(question),
       level,
@@ -154,7 +161,6 @@ export class NodePort implements Port {
       isFreshnessStrict: false,
       maxLag: question.maxLag,
       minIndex: atLeastIndex,
-      ...(signal === null ? {} : { reader: { whenLeft: whenAborted(signal) } }),
     };
   }
 
@@ -173,6 +179,23 @@ function transactionOf({ transaction, mayStayOpen }: Question): {
   mayStayOpen?: boolean;
 } {
   return transaction === null ? { mayStayOpen } : { mayStayOpen, transaction };
+}
+
+/**
+ * Calls `run` with a `Reader` that stops waiting when `signal` is aborted. Removes the abort
+ * listeners afterwards, because an application may use one signal for any number of requests.
+ */
+async function withReader<T>(signal: AbortSignal, run: (reader: Reader) => Promise<T>): Promise<T> {
+  const listeners: (() => void)[] = [];
+  const whenLeft = (listener: () => void): void => {
+    listeners.push(listener);
+    whenAborted(signal)(listener);
+  };
+  try {
+    return await run({ whenLeft });
+  } finally {
+    for (const listener of listeners) signal.removeEventListener('abort', listener);
+  }
 }
 
 function whenAborted(signal: AbortSignal): (left: () => void) => void {
