@@ -89,3 +89,10 @@ test('aborting stops the wait, and an already aborted call is not sent', async (
   await assert.rejects(db.execute('SELECT 1', [], { signal: abort.signal }), /enough/);
   assert.equal(port.requests.length, asked);
 });
+
+test('close() ends live queries, including those on other database handles', async () => {
+  const { db } = await open();
+  const running = [db, db.database('shop')].map((each) => each.live('SELECT 1', [], () => {}));
+  await db.close();
+  assert.deepEqual(await Promise.all(running), [undefined, undefined]);
+});

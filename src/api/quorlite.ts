@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import { existsSync } from 'node:fs';
 
 import { QuorliteError } from '../base/errors.ts';
@@ -50,6 +51,9 @@ export class Quorlite extends Queries implements AsyncDisposable {
   readonly #defaults: Defaults;
   /** Null until the first live query starts. */
   #live: LiveQueries<Bindings> | null = null;
+  readonly #closing = new AbortController();
+  /** Aborted by `close`. A handle from `database()` uses the signal of the original handle. */
+  #closed = this.#closing.signal;
 
   static {
     partsOf = (db) => ({ port: db.#port, defaults: db.#defaults });
@@ -79,7 +83,9 @@ export class Quorlite extends Queries implements AsyncDisposable {
    * await shop.execute`CREATE TABLE article (name TEXT)`;
    */
   database(name: string): Quorlite {
-    return new Quorlite(this.#port.database(name), this.#defaults);
+    const handle = new Quorlite(this.#port.database(name), this.#defaults);
+    handle.#closed = this.#closed;
+    return handle;
   }
 
   /**
@@ -197,7 +203,7 @@ export class Quorlite extends Queries implements AsyncDisposable {
    * removed. The query runs again only when one of its tables changes. The `key` columns (default
    * `id`) identify a row. Change capture must be enabled, as for `changes`.
    *
-   * Resolves when `signal` is aborted.
+   * Resolves when `signal` is aborted or the database is closed.
    *
    * @throws {StatementError} if the first or any later run of the query fails
    *
@@ -210,6 +216,8 @@ export class Quorlite extends Queries implements AsyncDisposable {
     onChange: (change: LiveChange) => void,
     { signal, key = [] }: LiveOptions = {},
   ): Promise<void> {
+    // Each live query adds a listener, so turn off Node's warning about too many listeners.
+    setMaxListeners(0, this.#closed);
     this.#live ??= new LiveQueries(sourceOf(this.#port));
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     const end = this.#live.add({ sql, parameters, key, onChange, onError: reject });
@@ -217,9 +225,12 @@ export class Quorlite extends Queries implements AsyncDisposable {
       end();
       resolve();
     };
-    if (signal?.aborted === true) stop();
-    else signal?.addEventListener('abort', stop, { once: true });
-    return promise;
+    const signals = signal === undefined ? [this.#closed] : [this.#closed, signal];
+    if (signals.some(({ aborted }) => aborted)) stop();
+    for (const each of signals) each.addEventListener('abort', stop);
+    return promise.finally(() => {
+      for (const each of signals) each.removeEventListener('abort', stop);
+    });
   }
 
   /**
@@ -230,6 +241,7 @@ export class Quorlite extends Queries implements AsyncDisposable {
    * await db.close();
    */
   close(): Promise<void> {
+    this.#closing.abort();
     return this.#port.close();
   }
 
