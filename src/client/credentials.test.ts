@@ -3,8 +3,15 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 
-import { connect, type ConnectOptions } from './connect.ts';
-import { type FakeAnswer, FakeServer, DONE, refusal, type Seen } from './fake-server.suite.ts';
+import { connect, type ConnectOptions, portTo } from './connect.ts';
+import {
+  DEAD_ADDRESS,
+  type FakeAnswer,
+  FakeServer,
+  DONE,
+  refusal,
+  type Seen,
+} from './fake-server.suite.ts';
 
 const [authority, node] = ['authority', 'node'].map((name) =>
   readFileSync(path.join(import.meta.dirname, 'testdata', `${name}.pem`), 'utf8'),
@@ -21,8 +28,16 @@ function nodesAre(urls: readonly string[]): (seen: Seen) => FakeAnswer {
 }
 
 async function ask(options: ConnectOptions): Promise<void> {
-  await using db = connect({ discover: false, timeoutMs: 2_000, ...options });
+  await using db = connect({ discover: false, connectTimeoutMs: 30_000, ...options });
   await db.query('SELECT 1');
+}
+
+/** Sends one request, without retries, and returns the reason why it got no response. */
+async function failureOf(options: ConnectOptions): Promise<string> {
+  await using port = portTo({ connectTimeoutMs: 30_000, ...options });
+  const outcome = await port.ask(null, '/', 30_000);
+  assert(outcome.kind !== 'answered');
+  return outcome.reason.message;
 }
 
 test('connect() sends a user or token, and URL credentials take precedence', async () => {
@@ -45,7 +60,7 @@ test('connect() sends HTTPS credentials to discovered nodes only over TLS', asyn
   await using db = connect({
     nodes: [first.url],
     ...ANN,
-    timeoutMs: 2_000,
+    connectTimeoutMs: 30_000,
     tls: { ca: authority },
   });
   while (second.seen.length === 0) {
@@ -62,9 +77,7 @@ test('connect() verifies the server certificate unless insecure is set', async (
   await using server = await FakeServer.start(() => DONE, TLS);
   await ask({ nodes: [server.address], tls: { ca: authority } });
   await ask({ nodes: [server.address], tls: { insecure: true } });
-  await assert.rejects(ask({ nodes: [server.url], timeoutMs: 300 }), {
-    message: /did not answer: unable to verify the first certificate/,
-  });
+  assert.match(await failureOf({ nodes: [server.url] }), /unable to verify the first certificate/);
   assert.equal(server.seen.length, 2);
 });
 
@@ -72,7 +85,7 @@ test('connect() presents a client certificate', async () => {
   const strict = { ...TLS, ca: authority, requestCert: true, rejectUnauthorized: true };
   await using server = await FakeServer.start(() => DONE, strict);
   await ask({ nodes: [server.url], tls: { ...TLS, ca: authority } });
-  await assert.rejects(ask({ nodes: [server.url], timeoutMs: 300, tls: { ca: authority } }));
+  await failureOf({ nodes: [server.url], tls: { ca: authority } });
   assert.equal(server.seen.length, 1);
 });
 
@@ -87,8 +100,8 @@ test('client errors never contain the password', async () => {
     assert.match(error.message, /^Not allowed: the user name or password is wrong/);
     return !JSON.stringify(error).includes('s3cret');
   });
-  await server[Symbol.asyncDispose]();
-  await assert.rejects(ask({ nodes: [url], timeoutMs: 300 }), (error: Error) => {
+  const nodes = [`http://ann:s3cret@${DEAD_ADDRESS}`];
+  await assert.rejects(ask({ nodes, timeoutMs: 1 }), (error: Error) => {
     return !`${error.message}${error.stack}`.includes('s3cret');
   });
 });

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { connect } from './connect.ts';
 import { databasesOf } from './databases.ts';
-import { FakeServer, refusal } from './fake-server.suite.ts';
+import { DEAD_ADDRESS, FakeServer, refusal } from './fake-server.suite.ts';
 import type { Task } from './sender.ts';
 
 async function* pieces(): AsyncGenerator<Uint8Array> {
@@ -12,12 +12,9 @@ async function* pieces(): AsyncGenerator<Uint8Array> {
 }
 
 test('load() uploads only to the first reachable node', async () => {
-  await using gone = await FakeServer.start(() => null);
-  const { url } = gone;
-  await gone[Symbol.asyncDispose]();
   await using first = await FakeServer.start(() => refusal(503, 'no leader', 'no-leader'));
   await using second = await FakeServer.start(() => ({ body: '' }));
-  const nodes = [url, first.url, second.url];
+  const nodes = [DEAD_ADDRESS, first.url, second.url];
   await using db = connect({ nodes, discover: false });
   await assert.rejects(db.databases.load('a/b', pieces()), { code: 'no-leader' });
   assert.deepEqual(
@@ -73,7 +70,7 @@ test('requests that copy a database wait for a slow node instead of being resent
 test('a copy or upload gives up within a minute if no node is reachable', async (t) => {
   let nowMs = performance.now();
   t.mock.method(performance, 'now', () => nowMs);
-  await using db = connect({ nodes: ['127.0.0.1:1'], connectTimeoutMs: 30_000 });
+  await using db = connect({ nodes: [DEAD_ADDRESS], connectTimeoutMs: 30_000 });
   const calls = [db.databases.fork('a', 'b'), db.databases.load('a', pieces())];
   nowMs += 60_000;
   await Promise.all(calls.map((call) => assert.rejects(call, { code: 'no-leader' })));

@@ -1,36 +1,30 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
-import { createServer } from 'node:net';
 import { test } from 'node:test';
 
 import type { Quorlite } from '../api/quorlite.ts';
 import { connect, type ConnectOptions, portTo } from './connect.ts';
-import { answerOf, DONE, FakeServer, refusal, type Script } from './fake-server.suite.ts';
+import {
+  answerOf,
+  DEAD_ADDRESS,
+  DONE,
+  FakeServer,
+  refusal,
+  type Script,
+} from './fake-server.suite.ts';
 
 function clientOf(
   servers: readonly (FakeServer | string)[],
   options: Partial<ConnectOptions> = {},
 ): Quorlite {
   const nodes = servers.map((server) => (typeof server === 'string' ? server : server.url));
-  return connect({ nodes, discover: false, timeoutMs: 5_000, ...options });
-}
-
-/** Returns an address that refuses connections. */
-async function deadAddress(): Promise<string> {
-  const server = createServer();
-  server.listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const address = server.address();
-  server.close();
-  await once(server, 'close');
-  return `127.0.0.1:${typeof address === 'object' && address !== null ? address.port : 0}`;
+  return connect({ nodes, discover: false, connectTimeoutMs: 30_000, ...options });
 }
 
 const WRITE = 'DELETE FROM a';
 
 test('the client skips an unreachable node and keeps using the next one', async () => {
   await using server = await FakeServer.start(() => DONE);
-  await using db = clientOf([await deadAddress(), server]);
+  await using db = clientOf([DEAD_ADDRESS, server]);
   await db.query('SELECT 1');
   await db.execute(WRITE);
   await db.query('SELECT 1');
@@ -153,17 +147,35 @@ test('after a session expires, a write is retried only if it certainly never ran
   await assert.rejects(other.execute(WRITE), { code: 'unknown-outcome' });
 });
 
-test('calls fail at their deadline with the last error', async () => {
-  await using leaderless = await FakeServer.start(() => refusal(503, 'no', 'no-leader'));
-  await using silent = await FakeServer.start(() => 'silence');
-  await using one = clientOf([leaderless], { timeoutMs: 200 });
-  await assert.rejects(one.query('SELECT 1'), { code: 'no-leader' });
-  assert(leaderless.seen.length > 1);
-  await using two = clientOf([silent], { timeoutMs: 100 });
-  await assert.rejects(two.query('SELECT 1'), { code: 'timeout' });
-  await assert.rejects(two.execute(WRITE), { code: 'unknown-outcome' });
-  await using three = clientOf([await deadAddress()], { timeoutMs: 200 });
-  await assert.rejects(three.execute(WRITE), { code: 'no-leader' });
+test('calls fail at their deadline with the last error', async (t) => {
+  let nowMs = performance.now();
+  t.mock.method(performance, 'now', () => nowMs);
+  await using leaderless = await FakeServer.start(() => {
+    nowMs += 40_000;
+    return refusal(503, 'no', 'no-leader');
+  });
+  await using db = clientOf([leaderless], { timeoutMs: 60_000 });
+  await assert.rejects(db.query('SELECT 1'), { code: 'no-leader' });
+  assert.equal(leaderless.seen.length, 2);
+  await using unreachable = clientOf([DEAD_ADDRESS], { timeoutMs: 60_000 });
+  const write = unreachable.execute(WRITE);
+  nowMs += 60_000;
+  await assert.rejects(write, { code: 'no-leader' });
+});
+
+test('without a response, a read times out and a write has an unknown outcome', async () => {
+  await using server = await FakeServer.start(({ body }) =>
+    body.includes('SELECT 2') ? DONE : 'silence',
+  );
+  await using db = clientOf([server]);
+  for (const [sql, code] of [
+    ['SELECT 1', 'timeout'],
+    [WRITE, 'unknown-outcome'],
+  ] as const) {
+    // Open a connection first, so that the short timeout cannot expire while connecting.
+    await db.query('SELECT 2');
+    await assert.rejects(db.query(sql, [], { timeoutMs: 1 }), { code });
+  }
 });
 
 test('a signal aborts one call, and close() aborts all calls', async () => {

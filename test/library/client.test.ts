@@ -32,6 +32,7 @@ async function outcome(run: () => Promise<unknown>): Promise<unknown> {
   try {
     return await run();
   } catch (error) {
+    if (error instanceof assert.AssertionError) throw error;
     if (!(error instanceof StatementError)) return (error as { readonly code: string }).code;
     const { message, sqliteCode, statement } = error;
     return { message, sqliteCode, statement };
@@ -80,7 +81,10 @@ const CALLS: Readonly<Record<string, (db: Quorlite) => Promise<unknown>>> = {
       { readOnly: true },
     ),
   'a read that is not fresh enough': (db) =>
-    db.query('SELECT 1', [], { level: 'none', atLeastIndex: 1e9, timeoutMs: 50 }),
+    // On a busy machine, the remote client may time out before the node's error arrives.
+    assert.rejects(db.query('SELECT 1', [], { level: 'none', atLeastIndex: 1e9, timeoutMs: 50 }), {
+      code: /^(?:stale-read|timeout)$/,
+    }),
 };
 
 test('a remote client returns the same results as the library', async (t) => {

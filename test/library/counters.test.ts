@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { test, type TestContext } from 'node:test';
+import { test } from 'node:test';
 
 import { findFreePorts } from '../../src/cli/ports.ts';
 import { until } from '../cluster/nodes.ts';
@@ -13,17 +13,18 @@ import { PACKAGES, skip } from '../compat/clients.ts';
 const SOURCE = new URL('../../src/', import.meta.url).href;
 const EXAMPLES = new URL('../../examples/', import.meta.url);
 
-test('counter.ts continues when one of its processes is killed', (t) =>
-  runCounter(t, 'counter.ts'));
+test('counter.ts continues when one of its processes is killed', () => runCounter('counter.ts'));
 
-test('drizzle.mjs continues when one of its processes is killed', { skip }, (t) =>
-  runCounter(t, 'drizzle.mjs'),
+test('drizzle.mjs continues when one of its processes is killed', { skip }, () =>
+  runCounter('drizzle.mjs'),
 );
 
 /** Runs an example on three processes, which count visitors together. */
-async function runCounter(t: TestContext, name: string): Promise<void> {
+async function runCounter(name: string): Promise<void> {
   const directory = await mkdtemp(join(tmpdir(), 'quorlite-counter-'));
-  t.after(() => rm(directory, { recursive: true, force: true }));
+  // Cleanup runs in reverse order, so the processes exit before their directory is removed.
+  await using cleanup = new AsyncDisposableStack();
+  cleanup.defer(() => rm(directory, { recursive: true, force: true }));
   await symlink(PACKAGES, join(directory, 'node_modules'));
   const program = await readFile(new URL(name, EXAMPLES), 'utf8');
   const file = join(directory, name);
@@ -36,7 +37,11 @@ async function runCounter(t: TestContext, name: string): Promise<void> {
   const processes = [1, 2, 3].map((number) => {
     const args = [file, String(number), String(base)];
     const child = spawn(process.execPath, args, { cwd: directory, stdio: 'inherit' });
-    t.after(() => child.kill('SIGKILL'));
+    const exited = once(child, 'exit');
+    cleanup.defer(async () => {
+      child.kill('SIGKILL');
+      await exited;
+    });
     return child;
   });
   const visit = (number: number): Promise<string | null> =>

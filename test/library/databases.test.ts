@@ -118,7 +118,7 @@ const CALLS: Readonly<Record<string, (db: Quorlite, folder: string) => Promise<v
     await db.databases.create('small');
     await db.databases.configure('small', { statementTimeoutMs: 10 });
     await db.databases.load('small', file);
-    await db.databases.configure('small', { maxBytes: 100_000 });
+    await db.databases.configure('small', { maxBytes: 100_000, statementTimeoutMs: 0 });
     const error = { code: 'too-large', message: /exceeds the limit of 100000 bytes/ };
     await assert.rejects(db.databases.load('small', file), error);
     assert.equal((await db.database('small').get`SELECT max(rowid) m FROM large`)?.['m'], 200_000);

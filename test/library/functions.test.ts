@@ -46,7 +46,7 @@ before(async () => {
   folder = await mkdtemp(join(tmpdir(), 'quorlite-functions-'));
   functions = join(folder, 'mine.mjs');
   await writeFile(functions, MODULE);
-  cluster = await LibraryCluster.start(3, { functions, writeTimeoutMs: 300 });
+  cluster = await LibraryCluster.start(3, { functions });
   await cluster.node(0).batch(SCHEMA);
 });
 
@@ -107,12 +107,14 @@ test('an endless function blocks neither other reads nor the leader', async () =
   assert.deepEqual(await db.query`SELECT slug('A B') AS slug`, [{ slug: 'a-b' }]);
   abort.abort(new Error('enough'));
   await assert.rejects(endless, /enough/);
+  await db.databases.configure('main', { statementTimeoutMs: 300 });
   // This write runs for longer than an election timeout. If it blocked the leader's heartbeats,
   // another node would become leader.
   const write = db.execute`UPDATE article SET title = endless()`;
   await assert.rejects(write, {
     message: /did not stop in time, and its worker thread was terminated$/,
   });
+  await db.databases.configure('main', { statementTimeoutMs: 0 });
   assert.equal(await cluster.leader(), leader);
   await db.execute`INSERT INTO article VALUES ('Afterwards')`;
 });

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 
 import { findFreePorts } from '../../src/cli/ports.ts';
 import { open, type OpenOptions, type Quorlite } from '../../src/index.ts';
+import { until } from '../cluster/nodes.ts';
 
 /** An in-process cluster whose nodes are started with the library's `open()`. */
 export class LibraryCluster implements AsyncDisposable {
@@ -53,10 +54,10 @@ export class LibraryCluster implements AsyncDisposable {
     return mkdtemp(join(this.root, 'folder-'));
   }
 
-  /** Returns the leader's position in `nodes`. */
+  /** Waits until a leader is known, and returns its position in `nodes`. */
   async leader(): Promise<number> {
-    const leader = await this.node(0).cluster.leader();
-    return Number(leader?.id.slice(1)) - 1;
+    const leader = await until('a leader', () => this.node(0).cluster.leader());
+    return Number(leader.id.slice(1)) - 1;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -99,9 +99,17 @@ test('doctor cluster reports a missing chain member until that node restarts', a
   await cluster.node(0).database('prices').execute('CREATE TABLE t (a)');
   await until('a healthy cluster', healthy);
   await cluster.node(2).close();
-  const { code, stdout } = await runProgram(['doctor', 'cluster', url, '--json']);
-  const problems = problemsOf((JSON.parse(stdout) as { findings: Finding[] }).findings);
-  assert.equal(code, 1);
+  // The cluster needs some time to notice the stopped node and remove it from the chain.
+  const problems = await until(
+    'a report of the missing chain member',
+    async () => {
+      const { code, stdout } = await runProgram(['doctor', 'cluster', url, '--json']);
+      assert.equal(code, 1);
+      const found = problemsOf((JSON.parse(stdout) as { findings: Finding[] }).findings);
+      return found.includes('warning chain:') ? found : null;
+    },
+    60_000,
+  );
   assert.match(problems, /^warning quorum: 2 of 3/m);
   assert.match(problems, /^error address: The cluster cannot reach/m);
   assert.match(problems, /^warning chain: The chain of database prices is missing 1 /m);
