@@ -16,6 +16,7 @@ export class Cleaning {
   /** The databases that appeared abandoned at the previous check. */
   #abandoned = new Set<GroupId>();
   #timer: NodeJS.Timeout | null = null;
+  #isStopped = false;
 
   constructor(parts: MakingParts, logger: Logger) {
     this.#parts = parts;
@@ -24,7 +25,7 @@ export class Cleaning {
 
   /** Schedules a check if the catalog has unfinished databases. */
   look(): void {
-    if (this.#parts.followed.unfinished.length === 0) return;
+    if (this.#isStopped || this.#parts.followed.unfinished.length === 0) return;
     this.#timer ??= setTimeout(() => {
       this.#clean()
         .catch((error: unknown) => {
@@ -38,6 +39,7 @@ export class Cleaning {
   }
 
   stop(): void {
+    this.#isStopped = true;
     if (this.#timer !== null) clearTimeout(this.#timer);
   }
 
