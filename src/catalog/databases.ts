@@ -87,7 +87,14 @@ export class NodeDatabases implements Databases {
   enter(node: DatabaseNode, catalog: ReplicatedDatabase): void {
     const table = new CatalogTable(catalog, this.#random);
     const catchUp = (timeoutMs: number): Promise<void> => this.#catchUp(timeoutMs);
-    const parts = { node, table, followed: this.#followed, catchUp, making: new Set<number>() };
+    const parts = {
+      node,
+      table,
+      followed: this.#followed,
+      catchUp,
+      making: new Set<number>(),
+      isStopped: () => this.#parts === null,
+    };
     this.#parts = parts;
     this.#hadCatalog = catalog.status().appliedIndex > 0 || node.hadEmptyCatalog;
     // A witness stores no data, so it takes no part in cleaning up unfinished databases.

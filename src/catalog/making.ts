@@ -5,7 +5,7 @@ import type { DatabaseGate } from '../db/database-gate.ts';
 import type { DatabaseNode } from '../db/open.ts';
 import type { WriteCopy } from '../host/found-on-copy.ts';
 import { ask, type Change } from './ask.ts';
-import type { FollowedDatabases } from './followed.ts';
+import type { Followed, FollowedDatabases } from './followed.ts';
 import { type CatalogTable, FORKED_SETTINGS, SETTINGS } from './records.ts';
 
 /** Timeout for one short step, such as a catalog change. */
@@ -16,6 +16,15 @@ const CLOSE_MS = 90_000;
 
 /** Timeout for checking a new database and replicating it to the other nodes. */
 const CHECK_MS = 3_600_000;
+
+/**
+ * Timeout for replicating a database that is being renamed or converted. It is short because the
+ * database rejects all requests in the meantime.
+ */
+const MOVE_MS = 60_000;
+
+/** Replication timeouts are extended by the time needed to send the database at this rate. */
+const SLOW_BYTES_PER_MS = 1000;
 
 /** Polling interval while a new database is being replicated. */
 const LOOK_MS = 20;
@@ -43,6 +52,8 @@ export interface MakingParts {
   readonly making: Set<GroupId>;
   /** Catches up with the catalog's leader and applies the catalog locally. */
   readonly catchUp: (timeoutMs: number) => Promise<void>;
+  /** Whether this node is shutting down. */
+  readonly isStopped: () => boolean;
 }
 
 /** The name, settings and content of a new database. */
@@ -80,6 +91,11 @@ export async function makeDatabase(parts: MakingParts, source: Source): Promise<
   reader?.whenLeft(() => {
     isWanted = false;
   });
+  const throwIfCancelled = (): void => {
+    if (parts.isStopped()) throw new QuorliteError('stopping', 'the node is stopping');
+    if (!isWanted) throw new QuorliteError('moved', 'the client cancelled the request');
+  };
+  const limits = { timeoutMs: isMove ? MOVE_MS : CHECK_MS, throwIfCancelled };
   return prepare(parts, source, async (id) => {
     if (isMove) await closeOld(parts, id, replaces);
     await node.found(id, write);
@@ -87,10 +103,10 @@ export async function makeDatabase(parts: MakingParts, source: Source): Promise<
     if (made?.record.maker !== node.incarnation) throw givenUp();
     const { group } = made;
     // The new database's group is not open yet. These requests open it as a side effect.
-    await Promise.all([whenReplicated(parts, id, group), isForeign ? check(group) : null]);
+    await Promise.all([whenReplicated(parts, made, limits), isForeign ? check(group) : null]);
     // If the source database was marked as closed, the copy inherited that mark. Clear it.
     if (!isForeign) await group.reopen(null, STEP_MS);
-    if (!isWanted) throw new QuorliteError('moved', 'the client cancelled the request');
+    throwIfCancelled();
     const wasOpen = await closeOld(parts, id, replaces);
     // The old database was reopened in the meantime, so the copy may lack writes.
     if (isMove && wasOpen) throw givenUp();
@@ -194,12 +210,15 @@ function givenUp(): QuorliteError {
 /** Waits until a new database is replicated, keeping its leadership on this node. */
 async function whenReplicated(
   { node, followed }: MakingParts,
-  id: GroupId,
-  group: DatabaseGate,
+  { record: { id }, group }: Followed,
+  limits: { readonly timeoutMs: number; readonly throwIfCancelled: () => void },
 ): Promise<void> {
   await group.caughtUp(CHECK_MS);
+  const sendingMs = group.status().databaseBytes / SLOW_BYTES_PER_MS;
+  const deadline = performance.now() + limits.timeoutMs + sendingMs;
   let since: number | null = null;
   for (;;) {
+    limits.throwIfCancelled();
     if (followed.get(id)?.record.maker !== node.incarnation) throw givenUp();
     // Fail instead of waiting for the missing nodes. The database being replaced may already be
     // closed, and would reject all requests for the whole wait.
@@ -213,6 +232,10 @@ async function whenReplicated(
     const share = node.replicated(id);
     since = share > 0.5 ? (since ?? performance.now()) : null;
     if (share === 1 || (since !== null && performance.now() - since > OTHERS_MS)) return;
+    if (since === null && performance.now() > deadline) {
+      const text = 'Cannot create the database: the other nodes did not receive its data in time';
+      throw new QuorliteError('timeout', `${text}. Check their logs and free disk space`);
+    }
     await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
   }
 }

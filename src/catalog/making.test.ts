@@ -1,0 +1,80 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { WaitingReader } from '../base/reader.ts';
+import { makeDatabase, type MakingParts, type Source } from './making.ts';
+
+const NEW_ID = 3;
+const RENAME: Source = {
+  name: 'shop',
+  replaces: 2,
+  like: 2,
+  write: () => Promise.resolve(1),
+  isMove: true,
+  isForeign: false,
+};
+
+/** A stub node and catalog. By default, the new database never reaches the other nodes. */
+class Fixture {
+  isOldClosed = false;
+  /** The number of catalog transactions so far. */
+  changes = 0;
+  #polls = 0;
+  readonly #group = {
+    caughtUp: () => Promise.resolve(),
+    status: () => ({ databaseBytes: 4096 }),
+    leader: () => null,
+    close: () => {
+      const wasOpen = !this.isOldClosed;
+      this.isOldClosed = true;
+      return Promise.resolve(wasOpen);
+    },
+    reopen: (by: number | null) => {
+      if (by === NEW_ID) this.isOldClosed = false;
+      return Promise.resolve();
+    },
+  };
+  readonly parts = {
+    node: {
+      incarnation: 'a',
+      found: () => Promise.resolve(),
+      lacksNodes: () => false,
+      replicated: (): number => (this.#polls++ < 10 ? 0 : assert.fail('the wait does not end')),
+    },
+    table: {
+      change: () => {
+        this.changes++;
+        return Promise.resolve({ rowsAffected: 1, lastInsertRowid: NEW_ID });
+      },
+    },
+    followed: { get: () => ({ record: { name: null, maker: 'a' }, group: this.#group }) },
+    making: new Set(),
+    catchUp: () => Promise.resolve(),
+    isStopped: () => false,
+  };
+
+  make(source = RENAME): Promise<number> {
+    return makeDatabase(this.parts as unknown as MakingParts, source);
+  }
+}
+
+test('makeDatabase() reopens the old database if replication times out', async ({ mock }) => {
+  let nowMs = 0;
+  mock.method(performance, 'now', () => (nowMs += 50_000));
+  const fixture = new Fixture();
+  await assert.rejects(fixture.make(), { code: 'timeout' });
+  assert.equal(fixture.isOldClosed, false);
+});
+
+test('makeDatabase() stops waiting for replication when the node stops', async () => {
+  const fixture = new Fixture();
+  fixture.parts.isStopped = () => true;
+  await assert.rejects(fixture.make(), { code: 'stopping' });
+});
+
+test('makeDatabase() stops waiting for replication when the client disconnects', async () => {
+  const reader = new WaitingReader();
+  const made = new Fixture().make({ ...RENAME, reader });
+  reader.leave();
+  await assert.rejects(made, /cancelled/);
+});
