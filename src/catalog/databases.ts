@@ -91,6 +91,7 @@ export class NodeDatabases implements Databases {
       node,
       table,
       followed: this.#followed,
+      logger: this.#logger,
       catchUp,
       making: new Set<number>(),
       isStopped: () => this.#parts === null,
@@ -290,12 +291,13 @@ export class NodeDatabases implements Databases {
   }
 
   async #make(source: Source): Promise<DatabaseInfo> {
-    await makeDatabase(this.#entered, source);
-    return this.#describe(source.name);
+    const id = await makeDatabase(this.#entered, source);
+    // Look the database up by id, because the local catalog may not have its name yet.
+    return this.#describe(source.name, this.#followed.get(id));
   }
 
-  #describe(name: string): DatabaseInfo {
-    const { id, settings } = this.#get(name).record;
+  #describe(name: string, { record }: Followed = this.#get(name)): DatabaseInfo {
+    const { id, settings } = record;
     const layout = this.#chains.get(id)?.layout ?? null;
     if (layout === null) return { name, id, settings };
     return { name, id, settings, chain: viewOf(layout, this.#parts?.node.coordinator ?? null) };

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { QuorliteError } from '../base/errors.ts';
+import { silentLogger } from '../base/logger.ts';
 import { WaitingReader } from '../base/reader.ts';
 import { makeDatabase, type MakingParts, type Source } from './making.ts';
 
@@ -48,10 +50,17 @@ class Fixture {
       },
     },
     followed: { get: () => ({ record: { name: null, maker: 'a' }, group: this.#group }) },
+    logger: silentLogger,
     making: new Set(),
     catchUp: () => Promise.resolve(),
     isStopped: () => false,
   };
+
+  /** Makes catching up with the catalog time out from the second catalog transaction onwards. */
+  loseLeader(): void {
+    const timeout = new QuorliteError('timeout', 'the leader did not respond');
+    this.parts.catchUp = () => (this.changes < 2 ? Promise.resolve() : Promise.reject(timeout));
+  }
 
   make(source = RENAME): Promise<number> {
     return makeDatabase(this.parts as unknown as MakingParts, source);
@@ -77,4 +86,18 @@ test('makeDatabase() stops waiting for replication when the client disconnects',
   const made = new Fixture().make({ ...RENAME, reader });
   reader.leave();
   await assert.rejects(made, /cancelled/);
+});
+
+test('makeDatabase() succeeds once committed, even if the local catalog lags', async () => {
+  const fixture = new Fixture();
+  fixture.parts.node.replicated = () => 1;
+  fixture.loseLeader();
+  assert.equal(await fixture.make(), NEW_ID);
+});
+
+test('makeDatabase() reports the original error if the cleanup fails too', async () => {
+  const fixture = new Fixture();
+  fixture.parts.node.lacksNodes = () => true;
+  fixture.loseLeader();
+  await assert.rejects(fixture.make(), { code: 'unavailable' });
 });

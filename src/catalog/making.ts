@@ -1,5 +1,6 @@
-import { QuorliteError } from '../base/errors.ts';
+import { messageOf, QuorliteError } from '../base/errors.ts';
 import type { GroupId } from '../base/ids.ts';
+import type { Logger } from '../base/logger.ts';
 import type { Reader } from '../base/reader.ts';
 import type { DatabaseGate } from '../db/database-gate.ts';
 import type { DatabaseNode } from '../db/open.ts';
@@ -48,6 +49,7 @@ export interface MakingParts {
   readonly node: DatabaseNode;
   readonly table: CatalogTable;
   readonly followed: FollowedDatabases;
+  readonly logger: Logger;
   /** The ids of the databases that this process is creating. */
   readonly making: Set<GroupId>;
   /** Catches up with the catalog's leader and applies the catalog locally. */
@@ -134,7 +136,7 @@ async function prepare(
   { replaces, like, patch = '{}' }: Pick<Source, 'replaces' | 'like' | 'patch'>,
   run: (id: GroupId) => Promise<Change>,
 ): Promise<GroupId> {
-  const { node, table, making, catchUp } = parts;
+  const { node, table, making, catchUp, logger } = parts;
   const old = replaces === null ? null : BigInt(replaces);
   const begun = await table.change(
     [[BEGIN, like === null ? null : BigInt(like), node.incarnation, old, patch]],
@@ -162,10 +164,16 @@ async function prepare(
       STEP_MS,
     );
     if (rowsAffected !== 1) throw givenUp();
-    await catchUp(STEP_MS);
+    // The change is committed, so report success even if this node cannot apply it yet.
+    await catchUp(STEP_MS).catch((error: unknown) => {
+      logger.warn?.('Cannot read the catalog after changing it', { reason: messageOf(error) });
+    });
     return id;
   } catch (error) {
-    await giveUp(parts, { id, replaces });
+    // If this cleanup fails, a background task retries it. The client needs the original error.
+    await giveUp(parts, { id, replaces }).catch((failure: unknown) => {
+      logger.warn?.('Cannot clean up an unfinished database', { reason: messageOf(failure) });
+    });
     throw error;
   } finally {
     making.delete(id);
