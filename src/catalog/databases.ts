@@ -2,7 +2,7 @@ import { pipeline } from 'node:stream/promises';
 
 import type { Users } from '../access/users.ts';
 import { LargeFile } from '../api/large-file.ts';
-import type { Clock } from '../base/clock.ts';
+import type { Clock, Timer } from '../base/clock.ts';
 import { messageOf, QuorliteError } from '../base/errors.ts';
 import type { GroupId } from '../base/ids.ts';
 import type { Logger } from '../base/logger.ts';
@@ -30,8 +30,11 @@ import { CatalogUsers } from './users.ts';
 /** Timeout for catching up with the leader, for example to look up an unknown database. */
 const FIND_MS = 5000;
 
-/** Delay before retrying a failed initial read of the catalog. */
+/** Delay before retrying a failed initial read or checkpoint of the catalog. */
 const RETRY_MS = 500;
+
+/** The delay between failed checkpoints doubles up to this limit. */
+const RETRY_MS_MAX = 30_000;
 
 /**
  * When a database is replaced, the new log starts this far above the old log's index. A client may
@@ -56,6 +59,7 @@ export class NodeDatabases implements Databases {
   #chains: ChainCatalog['records'] = new Map();
   #cleaning: Cleaning | null = null;
   #upkeep: Upkeep | null = null;
+  #persistRetry: Timer | null = null;
   /** Resolves when the catalog read that is in progress has ended. It never rejects. */
   #reading: Promise<void> = Promise.resolve();
   /** The queued catalog read, or null. All callers that arrive before it starts share it. */
@@ -127,6 +131,7 @@ export class NodeDatabases implements Databases {
     this.#parts = null;
     this.#cleaning?.stop();
     this.#upkeep?.stop();
+    this.#persistRetry?.cancel();
     this.#followed.leave(reason);
   }
 
@@ -327,7 +332,7 @@ export class NodeDatabases implements Databases {
       const wasMember = this.#hadCatalog && records.databases.some(({ id }) => node.had(id));
       this.#knowsUsers ||= isCurrent || wasMember;
       // Load the users before making any database available, so that no request bypasses them.
-      if (this.#knowsUsers && this.users.follow(users)) await table.persist();
+      if (this.#knowsUsers && this.users.follow(users)) await this.#persist(table, RETRY_MS);
       this.#chains = chains;
       node.followChains({ records: chains, index, save: this.#saving(table) });
       this.#followed.follow(node, records, isCurrent);
@@ -340,6 +345,20 @@ export class NodeDatabases implements Databases {
       return reading;
     });
     return this.#next;
+  }
+
+  /**
+   * Writes a checkpoint of the catalog, and retries in the background if that fails. Without it, a
+   * node that restarts while its peers are down could accept a user who has been removed.
+   */
+  async #persist(table: CatalogTable, retryMs: number): Promise<void> {
+    if ((await table.persist()) || this.#parts === null) return;
+    this.#persistRetry?.cancel();
+    this.#persistRetry = this.#clock.after(retryMs, () => {
+      this.#persist(table, Math.min(2 * retryMs, RETRY_MS_MAX)).catch((error: unknown) => {
+        this.#logger.warn?.('Cannot save the users to disk', { reason: messageOf(error) });
+      });
+    });
   }
 
   #saving(table: CatalogTable): ChainCatalog['save'] {

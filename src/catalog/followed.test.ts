@@ -13,7 +13,7 @@ import { SystemClock, SystemRandom } from '../host/system.ts';
 import { TypedWriter } from '../result/typed-writer.ts';
 import { NodeDatabases } from './databases.ts';
 import { FollowedDatabases } from './followed.ts';
-import { type DatabaseRecord, ONLY, type Records } from './records.ts';
+import { CatalogTable, type DatabaseRecord, ONLY, type Records } from './records.ts';
 
 function recordsOf(names: Readonly<Record<GroupId, string>>, newestId: number): Records {
   const databases = Object.entries(names).map(([id, name]): DatabaseRecord => {
@@ -103,4 +103,29 @@ test('a node that cannot read the catalog at first tries again', async () => {
   databases.enter(nodeOf([]).node, catalog as ReplicatedDatabase);
   while (users.arePending) await new Promise((resolve) => void setImmediate(resolve));
   databases.leave(new QuorliteError('stopping', 'the test has ended'));
+});
+
+test('a node retries the checkpoint of changed users until it succeeds', async ({ mock }) => {
+  mock.timers.enable({ apis: ['setTimeout'] });
+  const clock = new SystemClock();
+  const users = new Users([]);
+  const random = new SystemRandom();
+  const databases = new NodeDatabases({ logger: silentLogger, users, random, clock });
+  const rows = new Map([['ann', '{"username":"ann"}']]);
+  mock.method(CatalogTable.prototype, 'readPairs', () => Promise.resolve(rows));
+  mock.method(CatalogTable.prototype, 'read', () => Promise.resolve(recordsOf({}, 1)));
+  let attempts = 0;
+  const catalog: Partial<ReplicatedDatabase> = {
+    status: () => ({ appliedIndex: 5, changedIndex: 5 }) as DatabaseStatus,
+    whenNewer: () => () => {},
+    caughtUp: () => Promise.resolve(),
+    checkpoint: () => Promise.resolve(++attempts >= 3 ? 5 : 0),
+  };
+  databases.enter(nodeOf([]).node, catalog as ReplicatedDatabase);
+  for (let round = 0; round < 8; round++) {
+    await new Promise((resolve) => void setImmediate(resolve));
+    mock.timers.tick(1000);
+  }
+  databases.leave(new QuorliteError('stopping', 'the test has ended'));
+  assert.equal(attempts, 3);
 });

@@ -2,7 +2,7 @@ import { QuorliteError } from '../base/errors.ts';
 import { hexadecimal, type Random } from '../base/prng.ts';
 import type { Work } from '../command/command.ts';
 import { type DatabaseSettings, DEFAULT_SETTINGS } from '../command/database-settings.ts';
-import type { Database } from '../db/database.ts';
+import type { ReplicatedDatabase } from '../db/replicated-database.ts';
 import { NO_BOUNDS } from '../db/request.ts';
 import { type Member, PLAIN_ROLE } from '../raft/config.ts';
 import { readTyped, type TypedResult } from '../result/typed-reader.ts';
@@ -112,10 +112,10 @@ export const READ_RECORDS: Work = workOf([[READ]], true);
 
 /** Reads and changes the table of databases in the catalog, which is a database like any other. */
 export class CatalogTable {
-  readonly #catalog: Database;
+  readonly #catalog: ReplicatedDatabase;
   readonly #random: Random;
 
-  constructor(catalog: Database, random: Random) {
+  constructor(catalog: ReplicatedDatabase, random: Random) {
     this.#catalog = catalog;
     this.#random = random;
   }
@@ -161,9 +161,13 @@ export class CatalogTable {
     return pairs;
   }
 
-  /** Makes the local catalog durable, so that it is available after a restart without peers. */
-  async persist(): Promise<void> {
-    await this.#catalog.compact();
+  /**
+   * Makes the local catalog durable, so that it is available after a restart without peers. Returns
+   * false if that failed, for example because the disk is full or another checkpoint is running.
+   */
+  async persist(): Promise<boolean> {
+    const { changedIndex } = this.#catalog.status();
+    return (await this.#catalog.checkpoint()) >= changedIndex;
   }
 
   /** Resolves when this node has applied all catalog changes committed before the call. */

@@ -248,6 +248,14 @@ export class ReplicatedDatabase implements GroupDatabase {
     await this.#parts.closing.set('open', by ?? 0, timeoutMs);
   }
 
+  /** Tries to write a checkpoint. Returns the last log index known to be in the database file. */
+  checkpoint(): Promise<number> {
+    const { replica, trailingBytes } = this.#parts;
+    return new Promise((resolve) => {
+      replica.compact(trailingBytes, (_compacted, durable) => resolve(durable));
+    });
+  }
+
   compact(): Promise<boolean> {
     const { replica, trailingBytes } = this.#parts;
     return new Promise((resolve) => {

@@ -89,12 +89,15 @@ export class Compaction {
     }
   }
 
-  /** Makes the state durable and compacts the log. `done` gets false if no entry was removed. */
-  compact(trailingBytes: number, done: (compacted: boolean) => void): void {
+  /**
+   * Makes the state durable and compacts the log. `done` receives whether any entry was removed,
+   * and the index of the last entry known to be in a checkpoint.
+   */
+  compact(trailingBytes: number, done: (compacted: boolean, durable: Index) => void): void {
     const { clock, machine, core, compactBytes, schedule, measures } = this.#options;
     if (this.#persisting || this.paused) {
       clock.defer(() => {
-        done(false);
+        done(false, this.#persisted);
       });
       return;
     }
@@ -102,7 +105,7 @@ export class Compaction {
     machine.persist((durable) => {
       this.#persisting = false;
       if (this.paused) {
-        done(false);
+        done(false, this.#persisted);
         return;
       }
       if (durable > this.#persisted) measures.checkpoints++;
@@ -118,7 +121,7 @@ export class Compaction {
       // Pinned entries can keep the log above its size limit. Wait until it has grown further, or
       // every write would trigger another checkpoint.
       this.#nextBytes = Math.max(compactBytes, this.logBytes + compactBytes / 2);
-      done(compacted);
+      done(compacted, durable);
     });
   }
 

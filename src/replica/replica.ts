@@ -375,7 +375,7 @@ export class Replica {
   }
 
   /** Makes the state durable and compacts the log. `done` gets false if no entry was removed. */
-  compact(trailingBytes: number, done: (compacted: boolean) => void): void {
+  compact(trailingBytes: number, done: (compacted: boolean, durable: Index) => void): void {
     this.#compaction.compact(trailingBytes, done);
   }
 
