@@ -233,3 +233,13 @@ test('an interrupted installation resumes only with a verified snapshot', () => 
     assert.equal(fixture.open().list(GROUP).length, damaged ? 0 : 1);
   }
 });
+
+test('a node keeps only the two newest snapshots that it has received', () => {
+  const fixture = new Fixture();
+  for (const index of [8, 9, 10]) {
+    fixture.replica.damaged = true;
+    assert.equal(fixture.receive(index), 'installed');
+  }
+  const kept = fixture.store.list(GROUP).map(({ position }) => position.index);
+  assert.deepEqual(kept, [10, 9]);
+});

@@ -1,7 +1,7 @@
 import { must } from '../base/assert.ts';
 import { ByteReader, ByteWriter, NO_BYTES } from '../base/bytes.ts';
 import type { Clock } from '../base/clock.ts';
-import type { QuorliteError } from '../base/errors.ts';
+import { messageOf, type QuorliteError } from '../base/errors.ts';
 import type { GroupId, NodeId } from '../base/ids.ts';
 import type { Logger } from '../base/logger.ts';
 import type { Answer, Calls } from '../peer/calls.ts';
@@ -23,6 +23,9 @@ const ASK_MS = 500;
 
 /** Timeout for a witness to reset its log to a snapshot position. */
 const MARK_MS = 5000;
+
+/** How many snapshots of a group stay on disk. Each is as large as the database. */
+const SNAPSHOTS_KEPT = 2;
 
 /** The placeholder hash of the empty snapshot sent to a witness. */
 const NO_HASH = '0'.repeat(64);
@@ -239,7 +242,15 @@ export class SnapshotTraffic {
     this.#taking = [];
     for (const done of waiting) done(outcome);
     this.#replica.unpin('snapshot');
-    if ('snapshot' in outcome) this.#store.prune(this.#group, 2);
+    if ('snapshot' in outcome) this.#prune();
+  }
+
+  #prune(): void {
+    try {
+      this.#store.prune(this.#group, SNAPSHOTS_KEPT);
+    } catch (error) {
+      this.#logger.warn?.('Cannot delete old snapshots', { reason: messageOf(error) });
+    }
   }
 
   #makeIntake(): Intake {
@@ -271,11 +282,13 @@ export class SnapshotTraffic {
   ): void {
     this.#replica.install(mark, (accepted) => {
       if (!accepted && !this.#replica.damaged) {
+        this.#prune();
         done('ignored');
         return;
       }
       this.#measures.copiesInstalled++;
       this.#replica.replaceState(path, () => {
+        this.#prune();
         done('installed');
       });
     });
