@@ -26,6 +26,8 @@ export interface CatchUpPort {
   ): void;
   /** Opens a snapshot. It stays readable until closed, even if it is deleted meanwhile. */
   open(snapshot: Snapshot): SnapshotReader;
+  /** Checks a stored snapshot against its hash, and deletes the snapshot if it is damaged. */
+  verify(snapshot: Snapshot, done: (error: Error | null) => void): void;
   ask(
     to: NodeId,
     body: Uint8Array,
@@ -44,6 +46,8 @@ interface Transfer {
   readonly to: NodeId;
   readonly snapshot: Snapshot;
   readonly reader: SnapshotReader;
+  /** Whether the last chunk has been sent. Only then can the follower check the hash. */
+  isSent: boolean;
 }
 
 /** The next chunk to send, and the number of consecutive failed attempts. */
@@ -101,7 +105,7 @@ export class CatchUp {
     this.#port.pin(to, index);
     this.#logger.info?.('Sending a snapshot', { node: to, index, bytes: snapshot.size });
     // Send an empty chunk first, to ask how much of this snapshot the follower already has.
-    this.#send({ to, snapshot, reader }, { offset: 0, length: 0, lost: 0 });
+    this.#send({ to, snapshot, reader, isSent: false }, { offset: 0, length: 0, lost: 0 });
   }
 
   #send(transfer: Transfer, at: Piece): void {
@@ -117,7 +121,12 @@ export class CatchUp {
       this.#end(to, reader, messageOf(cause));
       return;
     }
+    if (bytes.length < at.length) {
+      this.#verifyAndEnd(transfer, 'the snapshot file is truncated');
+      return;
+    }
     const { id, position, config, size } = snapshot;
+    transfer.isSent ||= at.offset + bytes.length === size;
     const mark = { ...position, config };
     const body = encodePiece({ mark, hash: id, size, offset: at.offset, bytes });
     this.#port.ask(to, body, PIECE_TIMEOUT_MS, (answer) => {
@@ -151,8 +160,15 @@ export class CatchUp {
         this.#end(to, reader, null);
         return;
       case 'refused':
-        this.#end(to, reader, answer.reason);
+        if (transfer.isSent) this.#verifyAndEnd(transfer, answer.reason);
+        else this.#end(to, reader, answer.reason);
     }
+  }
+
+  /** Ends a failed transfer. Deletes the snapshot if it is damaged, so that it is not resent. */
+  #verifyAndEnd({ to, snapshot, reader }: Transfer, failure: string): void {
+    reader.close();
+    this.#port.verify(snapshot, (error) => this.#end(to, null, error?.message ?? failure));
   }
 
   #end(to: NodeId, reader: SnapshotReader | null, failure: string | null): void {

@@ -16,7 +16,13 @@ import { MemoryDisk } from '../storage/memory-disk.ts';
 import type { Snapshot } from '../storage/snapshot-file.ts';
 import { SnapshotStore } from '../storage/snapshots.ts';
 import { SnapshotTraffic } from './snapshot-traffic.ts';
-import { decodeAnswer, decodePiece, encodeAnswer, encodePiece } from './snapshot-wire.ts';
+import {
+  decodeAnswer,
+  decodePiece,
+  encodeAnswer,
+  encodePiece,
+  type SnapshotAnswer,
+} from './snapshot-wire.ts';
 
 const GROUP = 2;
 const DIRECTORY = '/data/snapshots';
@@ -33,6 +39,8 @@ class Fixture {
   /** The number of snapshots requested from the state machine. */
   copies = 0;
   failure: string | null = null;
+  /** The response of other nodes to the last chunk of a snapshot. */
+  lastAnswer: SnapshotAnswer = { kind: 'installed' };
   /** The requests sent to other nodes. */
   readonly questions: ({ readonly to: string } & Question)[] = [];
   /** The calls made to the stub replica, in order. */
@@ -82,11 +90,12 @@ class Fixture {
       },
       call: (to: string, question: Question, done: (result: CallResult) => void) => {
         this.questions.push({ to, ...question });
+        assert(this.questions.length < 100, 'the transfer does not end');
         const piece = decodePiece(question.body);
         if (question.topic !== TOPIC.snapshot || piece === null) return;
         const offset = piece.offset + piece.bytes.length;
         const isWhole = offset === piece.size;
-        const body = encodeAnswer(isWhole ? { kind: 'installed' } : { kind: 'continue', offset });
+        const body = encodeAnswer(isWhole ? this.lastAnswer : { kind: 'continue', offset });
         this.clock.defer(() => {
           done({ ok: true, body });
         });
@@ -242,4 +251,19 @@ test('a node keeps only the two newest snapshots that it has received', () => {
   }
   const kept = fixture.store.list(GROUP).map(({ position }) => position.index);
   assert.deepEqual(kept, [10, 9]);
+});
+
+test('send() replaces a stored snapshot after a failed transfer only if it is damaged', () => {
+  for (const damage of ['none', 'flipped', 'truncated']) {
+    const fixture = new Fixture();
+    const { path } = fixture.finish();
+    if (damage === 'flipped') fixture.disk.flip(path, 1234, 4);
+    if (damage === 'truncated') fixture.disk.replace(path, STATE.subarray(0, 1234));
+    fixture.lastAnswer = { kind: 'refused', reason: 'wrong hash' };
+    for (let attempt = 0; attempt < 2; attempt++) {
+      fixture.traffic.send({ to: 'c', minimum: MARK });
+      fixture.clock.settle();
+    }
+    assert.equal(fixture.copies, damage === 'none' ? 0 : 1, damage);
+  }
 });

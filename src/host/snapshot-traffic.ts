@@ -177,6 +177,7 @@ export class SnapshotTraffic {
           this.#provide(minimum, done);
         },
         open: (snapshot) => this.#store.read(snapshot),
+        verify: (snapshot, done) => this.#store.verify(snapshot, done),
         ask: (to, body, timeoutMs, done) => {
           const question = { group: this.#group, topic: TOPIC.snapshot, body, timeoutMs };
           this.#calls.call(to, question, (result) => {
