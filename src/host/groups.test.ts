@@ -165,3 +165,13 @@ test('all groups move to a newly joined node when the only other node is removed
   };
   cluster.until(() => groups.every((group) => votersOf(group) === 'y'));
 });
+
+test('a group keeps its members while its leader does not know the cluster members', () => {
+  const cluster = withSecond();
+  const leader = cluster.leaderOf(SECOND);
+  leader.host.groups.follow([]);
+  cluster.clock.advance(1000);
+  const { raft } = leader.replica(SECOND);
+  assert.equal(raft.status().configIndex, 1);
+  assert.equal(raft.role, 'leader');
+});

@@ -99,7 +99,7 @@ export class Groups {
   readonly #port: GroupsPort;
   readonly #agreement: SleepAgreement;
   readonly #groups = new Map<GroupId, HostedGroup>();
-  /** The members of the cluster, which every group should also have. */
+  /** The members of the cluster, which every group should also have. Empty if not known yet. */
   #members: readonly Member[] = [];
   #timer: Timer | null = null;
   #alignTimer: Timer | null = null;
@@ -274,7 +274,7 @@ export class Groups {
       const members = membersOf(hosted);
       return members.length > 0 && !isEqual(members, this.#members);
     });
-    if (others.length === 0 || this.#closed) return;
+    if (others.length === 0 || this.#members.length === 0 || this.#closed) return;
     for (const hosted of others.slice(0, ALIGNED_AT_ONCE)) this.#wake(hosted);
     this.#alignTimer = this.#port.clock.after(ALIGN_MS, () => this.#align());
   }

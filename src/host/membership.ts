@@ -144,10 +144,11 @@ export class Membership {
 
   /**
    * Sets the target members; the leader applies the differences one at a time. A node with a new
-   * data directory counts as a new member, and is added after the old one is removed.
+   * data directory counts as a new member, and is added after the old one is removed. An empty list
+   * is ignored, because it means that this node does not know the cluster's members yet.
    */
   follow(members: readonly Member[]): void {
-    if (this.#replica.isChain) return;
+    if (this.#replica.isChain || members.length === 0) return;
     this.#wanted = members;
     this.#follow();
   }
