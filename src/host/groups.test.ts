@@ -175,3 +175,17 @@ test('a group keeps its members while its leader does not know the cluster membe
   assert.equal(raft.status().configIndex, 1);
   assert.equal(raft.role, 'leader');
 });
+
+test('groups without a majority do not block membership changes in other groups', () => {
+  const cluster = new TestCluster();
+  const node = cluster.leaderOf(CLUSTER_GROUP);
+  const { members } = node.replica(CLUSTER_GROUP).raft.config;
+  const { self, groups } = node.host;
+  const lost = { ...self, id: 'lost', incarnation: 'f'.repeat(16) };
+  for (let at = 1; at <= 16; at++) node.open(SECOND + at, [self, lost], false);
+  for (const one of cluster.all()) one.open(SECOND, one === node ? [self] : [], false);
+  groups.follow(members);
+  cluster.clock.advance(1000);
+  assert.equal(groups.awake, 16, 'only a limited number of groups is opened at a time');
+  cluster.until(() => groups.replica(SECOND)?.raft.config.members.length === 3);
+});

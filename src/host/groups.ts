@@ -11,13 +11,13 @@ import type { Index, Position } from '../raft/entry.ts';
 import type { Machine } from '../replica/machine.ts';
 import type { Replica } from '../replica/replica.ts';
 import { TOPIC } from '../replica/topics.ts';
+import { Alignment } from './alignment.ts';
 import { foundedGroup, foundingWrite } from './founding.ts';
 import type { Group } from './group.ts';
 import {
   type GroupPlan,
   hasOthers,
   isBehind,
-  isEqual,
   logStartOf,
   membersOf,
   type HostedGroup,
@@ -75,8 +75,7 @@ const SETTLE_LOOKS = 100;
  */
 const KEPT_UP_PER_LOOK = 128;
 
-/** How many groups are opened at a time to apply a change of the cluster's members. */
-const ALIGNED_AT_ONCE = 16;
+/** Interval between checks for groups whose members differ from the cluster's. */
 const ALIGN_MS = 100;
 
 /** Timeout of the ping with which a non-voter wakes a group on the voters. */
@@ -98,6 +97,7 @@ export class Groups {
   knowsGroupsOf: (id: NodeId) => boolean = () => true;
   readonly #port: GroupsPort;
   readonly #agreement: SleepAgreement;
+  readonly #alignment = new Alignment();
   readonly #groups = new Map<GroupId, HostedGroup>();
   /** The members of the cluster, which every group should also have. Empty if not known yet. */
   #members: readonly Member[] = [];
@@ -270,12 +270,10 @@ export class Groups {
 
   /** Wakes the groups whose members differ from the cluster's, a few at a time. */
   #align(): void {
-    const others = [...this.#groups.values()].filter((hosted) => {
-      const members = membersOf(hosted);
-      return members.length > 0 && !isEqual(members, this.#members);
-    });
-    if (others.length === 0 || this.#members.length === 0 || this.#closed) return;
-    for (const hosted of others.slice(0, ALIGNED_AT_ONCE)) this.#wake(hosted);
+    const now = this.#port.clock.now();
+    const chosen = this.#alignment.choose(this.#groups.values(), this.#members, now);
+    if (chosen.length === 0 || this.#closed) return;
+    for (const hosted of chosen) this.#wake(hosted);
     this.#alignTimer = this.#port.clock.after(ALIGN_MS, () => this.#align());
   }
 
