@@ -62,6 +62,11 @@ function receive(store: SnapshotStore, offer: SnapshotOffer): PartialSnapshot {
   return answer.partial;
 }
 
+function offerFor(bytes: Uint8Array, group = 1): SnapshotOffer {
+  const id = createHash('sha256').update(bytes).digest('hex');
+  return { id, group, position: { index: 7, term: 2 }, config: CONFIG, size: bytes.length };
+}
+
 function chunkAt(
   bytes: Uint8Array,
   offset: number,
@@ -326,4 +331,13 @@ test('open() removes side files left next to a temporary snapshot file', () => {
   fixture.disk.kill();
   fixture.open();
   assert.deepEqual(fixture.disk.list(DIRECTORY), []);
+});
+
+test('accept() succeeds although another group starts to receive a snapshot meanwhile', () => {
+  const fixture = new Fixture();
+  const store = fixture.open();
+  const partial = receive(store, offerFor(STATE));
+  fill(partial);
+  fixture.clock.defer(() => receive(store, offerFor(new Uint8Array(1), 2)));
+  assert.equal(fixture.accept(store, partial), null);
 });

@@ -63,6 +63,8 @@ export class SnapshotStore {
   /** Complete snapshots, keyed by file name without extension. */
   readonly #snapshots = new Map<string, Snapshot>();
   readonly #partials = new Map<string, PartialSnapshot>();
+  /** The ids of fully received snapshots whose files are still being synced and hashed. */
+  readonly #accepting = new Set<string>();
   #temporaries = 0;
 
   /** Internal. Call `SnapshotStore.open` instead. */
@@ -164,6 +166,11 @@ export class SnapshotStore {
     const { offer, path } = partial;
     partial.close();
     this.#partials.delete(offer.id);
+    this.#accepting.add(offer.id);
+    const end: SnapshotDone = (error, snapshot) => {
+      this.#accepting.delete(offer.id);
+      done(error, snapshot);
+    };
     const describe = (found: FileHash): SnapshotOffer => {
       if (found.hash === offer.id && found.size === offer.size) return offer;
       throw new QuorliteError(
@@ -172,7 +179,7 @@ export class SnapshotStore {
           `${found.hash} were received; expected ${offer.size} bytes with hash ${offer.id}`,
       );
     };
-    this.#syncAndStore(path, done, describe);
+    this.#syncAndStore(path, end, describe);
   }
 
   /**
@@ -227,7 +234,8 @@ export class SnapshotStore {
   /** Deletes partial files whose transfer has not been resumed since the store was opened. */
   discardForeignPartials(): void {
     for (const name of this.#disk.list(this.#directory)) {
-      if (!name.endsWith('.part') || this.#partials.has(name.slice(0, -5))) continue;
+      const id = name.slice(0, -'.part'.length);
+      if (!name.endsWith('.part') || this.#partials.has(id) || this.#accepting.has(id)) continue;
       this.#disk.remove(`${this.#directory}/${name}`);
     }
   }
