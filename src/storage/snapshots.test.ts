@@ -341,3 +341,12 @@ test('accept() succeeds although another group starts to receive a snapshot mean
   fixture.clock.defer(() => receive(store, offerFor(new Uint8Array(1), 2)));
   assert.equal(fixture.accept(store, partial), null);
 });
+
+test('accept() reports a disk error even if the file cannot be deleted either', () => {
+  const fixture = new Fixture();
+  const store = fixture.open();
+  const partial = receive(store, offerFor(STATE));
+  fill(partial);
+  fixture.disk.fault = () => 'disk';
+  assert.equal(fixture.accept(store, partial), 'disk');
+});

@@ -258,7 +258,7 @@ export class SnapshotStore {
    */
   #syncAndStore(path: string, done: SnapshotDone, describe: Describe): void {
     const fail = (error: unknown): void => {
-      if (this.#disk.exists(path)) this.#disk.remove(path);
+      if (this.#disk.exists(path)) this.#removeIncomplete(path);
       done(QuorliteError.from(error, 'disk'), null);
     };
     let file: DiskFile;
@@ -321,12 +321,12 @@ export class SnapshotStore {
     });
   }
 
-  /** Deletes a snapshot file whose metadata could not be written. */
+  /** Deletes a snapshot file that could not be completed. Never throws. */
   #removeIncomplete(path: string): void {
     try {
       this.#disk.remove(path);
     } catch {
-      // Ignore the error: the file is removed at the next start.
+      // The caller reports the original error. A later start or transfer cleans up the file.
     }
   }
 
