@@ -57,6 +57,14 @@ export class PartialSnapshot {
     return this.#offset;
   }
 
+  /**
+   * The error of a failed sync, or null. After such an error the file must be discarded, because a
+   * second sync may report success although data was lost.
+   */
+  get failure(): QuorliteError | null {
+    return this.#failure;
+  }
+
   /** Whether all bytes have been received. */
   get isFull(): boolean {
     return this.#offset === this.offer.size;

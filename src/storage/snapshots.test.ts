@@ -350,3 +350,24 @@ test('accept() reports a disk error even if the file cannot be deleted either', 
   fixture.disk.fault = () => 'disk';
   assert.equal(fixture.accept(store, partial), 'disk');
 });
+
+test('a transfer starts again from the beginning after a failed sync', () => {
+  // This is the smallest size at which the file is synced during the transfer.
+  const bytes = new Uint8Array(8 * 1024 * 1024);
+  const offer = offerFor(bytes);
+  for (const next of ['receive', 'accept']) {
+    const fixture = new Fixture();
+    const store = fixture.open();
+    const partial = receive(store, offer);
+    let syncs = 0;
+    fixture.disk.fault = ({ operation }) => (operation === 'sync' && ++syncs === 1 ? 'disk' : null);
+    partial.append(chunkAt(bytes, 0, bytes.length));
+    if (next === 'accept') assert.equal(fixture.accept(store, partial), 'disk');
+    else {
+      fixture.clock.drain();
+      assert.throws(() => store.receive(offer), { code: 'disk' });
+    }
+    assert.equal(syncs, 1, 'a failed sync is never repeated');
+    assert.equal(receive(store, offer).offset, 0);
+  }
+});

@@ -133,7 +133,7 @@ export class SnapshotStore {
    * as `have`. Otherwise returns a partial file, whose `offset` tells the sender where to continue.
    * Deletes the partial files of older snapshots.
    *
-   * @throws {QuorliteError} `invalid-request` if the offer is malformed, `disk-full`
+   * @throws {QuorliteError} `invalid-request` if the offer is malformed, `disk`, `disk-full`
    */
   receive(
     offer: SnapshotOffer,
@@ -147,7 +147,13 @@ export class SnapshotStore {
     const have = this.#snapshots.get(snapshotName(offer)) ?? null;
     if (have !== null && have.id === offer.id) return { have };
     const known = this.#partials.get(offer.id);
-    if (known !== undefined) return { have: null, partial: known };
+    if (known !== undefined) {
+      if (known.failure === null) return { have: null, partial: known };
+      // Report the failed sync once. The sender's next attempt starts with an empty file.
+      known.discard();
+      this.#partials.delete(offer.id);
+      throw known.failure;
+    }
     const path = `${this.#directory}/${offer.id}.part`;
     if (!this.#disk.exists(path)) checkFreeSpace(this.#disk, this.#directory, offer.size);
     const partial = new PartialSnapshot({ disk: this.#disk, path, offer });
@@ -179,7 +185,15 @@ export class SnapshotStore {
           `${found.hash} were received; expected ${offer.size} bytes with hash ${offer.id}`,
       );
     };
-    this.#syncAndStore(path, end, describe);
+    // Wait for any sync in progress. If it fails, the final sync might not report the error again.
+    partial.whenSynced(() => {
+      if (this.#cancellation.cancelled) return;
+      if (partial.failure === null) this.#syncAndStore(path, end, describe);
+      else {
+        this.#removeIncomplete(path);
+        end(partial.failure, null);
+      }
+    });
   }
 
   /**
