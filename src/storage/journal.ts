@@ -99,9 +99,9 @@ export class Journal {
     this.#markedSeq = opened.lastSeq;
     this.#chain = opened.chain;
     this.#policy = new SyncPolicy(options.sync, options);
-    const { disk, directory } = options;
+    const { disk, clock, directory } = options;
     const onFatal = (error: QuorliteError): void => this.#fail(error);
-    this.#retirement = new Retirement({ disk, directory, onFatal });
+    this.#retirement = new Retirement({ disk, clock, directory, onFatal });
   }
 
   /**

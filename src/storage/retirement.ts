@@ -1,6 +1,11 @@
+import type { Clock, Timer } from '../base/clock.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { Disk } from './disk.ts';
+import { isOutOfFiles } from './out-of-files.ts';
 import { segmentName } from './segment.ts';
+
+/** Delay before retrying when the process has too many open files. */
+const RETRY_MS = 1000;
 
 /**
  * Deletes segments one at a time, syncing the directory after each. A crash therefore never leaves
@@ -8,18 +13,22 @@ import { segmentName } from './segment.ts';
  */
 export class Retirement {
   readonly #disk: Disk;
+  readonly #clock: Clock;
   readonly #directory: string;
   readonly #onFatal: (error: QuorliteError) => void;
   readonly #queue: number[] = [];
+  #retry: Timer | null = null;
   #busy = false;
   #stopped = false;
 
   constructor(options: {
     readonly disk: Disk;
+    readonly clock: Clock;
     readonly directory: string;
     readonly onFatal: (error: QuorliteError) => void;
   }) {
     this.#disk = options.disk;
+    this.#clock = options.clock;
     this.#directory = options.directory;
     this.#onFatal = options.onFatal;
   }
@@ -33,22 +42,36 @@ export class Retirement {
   /** Stops deleting segments, because another process may soon own the directory. */
   stop(): void {
     this.#stopped = true;
+    this.#retry?.cancel();
     this.#queue.length = 0;
   }
 
   #next(): void {
     const segment = this.#queue.shift();
     this.#busy = segment !== undefined;
-    if (segment === undefined) return;
+    if (segment !== undefined) this.#remove(segment);
+  }
+
+  #remove(segment: number): void {
     try {
       this.#disk.remove(`${this.#directory}/${segmentName(segment)}`);
-      this.#disk.syncDirectorySoon(this.#directory, (error) => {
-        if (this.#stopped) return;
-        if (error) this.#onFatal(QuorliteError.from(error, 'disk'));
-        else this.#next();
-      });
+      this.#sync();
     } catch (error) {
-      this.#onFatal(QuorliteError.from(error, 'disk'));
+      this.#failed(error, () => this.#remove(segment));
     }
+  }
+
+  #sync(): void {
+    this.#disk.syncDirectorySoon(this.#directory, (error) => {
+      if (this.#stopped) return;
+      if (error) this.#failed(error, () => this.#sync());
+      else this.#next();
+    });
+  }
+
+  #failed(cause: unknown, retry: () => void): void {
+    const error = QuorliteError.from(cause, 'disk');
+    if (isOutOfFiles(error)) this.#retry = this.#clock.after(RETRY_MS, retry);
+    else this.#onFatal(error);
   }
 }

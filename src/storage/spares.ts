@@ -1,6 +1,7 @@
 import type { Clock, Timer } from '../base/clock.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { Disk, DiskFile } from './disk.ts';
+import { isOutOfFiles } from './out-of-files.ts';
 import {
   createSegment,
   encodeSegmentHeader,
@@ -11,7 +12,7 @@ import {
   writeZeros,
 } from './segment.ts';
 
-/** Interval between attempts to create a spare segment while the disk is full. */
+/** Delay before retrying when there is no disk space or file descriptor for a spare segment. */
 const RETRY_MS = 1000;
 
 /** Options of the pool of spare segments. */
@@ -22,7 +23,7 @@ export interface SparesOptions {
   readonly segmentBytes: number;
   /** Number of spare segments to keep ready. */
   readonly count: number;
-  /** Called on any disk error other than a full disk. */
+  /** Called on any disk error other than a full disk or too many open files. */
   readonly onFatal: (error: QuorliteError) => void;
   /**
    * Called with true when the disk is too full to create a spare segment, and with false when space
@@ -198,7 +199,7 @@ export class Spares {
       onFatal(QuorliteError.from(alsoFailed, 'disk'));
       return;
     }
-    if (error.code !== 'disk-full') {
+    if (error.code !== 'disk-full' && !isOutOfFiles(error)) {
       onFatal(error);
       return;
     }
@@ -206,7 +207,7 @@ export class Spares {
       this.#retry = null;
       this.refill();
     });
-    this.#setLow(true);
+    if (error.code === 'disk-full') this.#setLow(true);
   }
 
   #cancel(): void {
