@@ -185,3 +185,10 @@ test('DirectoryLock.acquire() repairs a torn lock file but not an unrelated file
     fs.rmSync(directory, { recursive: true });
   }
 });
+
+test('DataDirectory.open() reports an unreadable identity file as a disk error', () => {
+  const disk = new MemoryDisk();
+  DataDirectory.open(optionsOn(disk));
+  disk.fault = ({ operation }) => (operation === 'read' ? 'disk' : null);
+  assert.throws(() => DataDirectory.open(optionsOn(disk)), { code: 'disk' });
+});

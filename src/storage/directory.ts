@@ -289,11 +289,12 @@ function writeIdentification(disk: Disk, path: string, identification: Identific
   replaceFile(disk, `${path}/quorlite.json`, encodeText(text));
 }
 
-/** Reads `quorlite.json`. @throws {QuorliteError} `corrupt`, `wrong-version` */
+/** Reads `quorlite.json`. @throws {QuorliteError} `corrupt`, `wrong-version`, `disk` */
 export function readIdentification(disk: Disk, file: string): Identification {
+  const bytes = disk.readAll(file);
   let json: unknown;
   try {
-    json = JSON.parse(decodeText(disk.readAll(file)));
+    json = JSON.parse(decodeText(bytes));
   } catch (cause) {
     throw new QuorliteError('corrupt', `Cannot read ${file}: it is not JSON`, { cause });
   }
