@@ -8,7 +8,9 @@ export class Undo {
     try {
       return await open(undo);
     } catch (error) {
-      await undo.run();
+      await undo.run().catch(() => {
+        // Report why `open` failed. A cleanup error is usually only a consequence of that.
+      });
       throw error;
     }
   }
@@ -18,8 +20,19 @@ export class Undo {
     this.#steps.push(step);
   }
 
-  /** Runs the cleanup steps, newest first. Each step runs only once, even if `run` is repeated. */
+  /**
+   * Runs the cleanup steps, newest first. Each step runs only once, even if `run` is repeated. If a
+   * step throws, the remaining steps still run, and the first error is thrown at the end.
+   */
   async run(): Promise<void> {
-    for (let step = this.#steps.pop(); step !== undefined; step = this.#steps.pop()) await step();
+    const errors: unknown[] = [];
+    for (let step = this.#steps.pop(); step !== undefined; step = this.#steps.pop()) {
+      try {
+        await step();
+      } catch (error) {
+        errors.push(error);
+      }
+    }
+    if (errors.length > 0) throw errors[0];
   }
 }
