@@ -3,7 +3,8 @@
  * slots are written alternately, so one is always intact. The newest valid slot is used.
  *
  * A slot is written and synced after the journal frame for a new term or vote, and before the node
- * responds in that term. So a damaged journal never makes the term go backwards.
+ * responds in that term. So a damaged journal never makes the term go backwards, except for groups
+ * that do not fit in the slot (see docs/limits.md).
  */
 import { ByteReader, ByteWriter, equalBytes } from '../base/bytes.ts';
 import { QuorliteError } from '../base/errors.ts';
