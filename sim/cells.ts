@@ -1,6 +1,6 @@
 import type { Cells } from './model.ts';
 
-/** Assignments to cells, in order. */
+/** A list of writes, in order. Each sets one cell (a named number) to a new value. */
 export type Changes = readonly (readonly [cell: string, value: number])[];
 
 /** A snapshot of the cells, unaffected by later commits. */
@@ -10,7 +10,10 @@ export interface CellsView {
   release(): void;
 }
 
-/** Multi-version cells: committed values, reader snapshots, and the leader's uncommitted values. */
+/**
+ * The storage of the model database, which consists of named numbers called cells. It keeps the
+ * committed values, a snapshot for each reader, and the leader's uncommitted values.
+ */
 export class VersionedCells {
   readonly #committed: Map<string, number>;
   /** The values written by commands, which may not be committed yet. */

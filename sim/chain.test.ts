@@ -14,8 +14,8 @@ const CASES: readonly (readonly [string, string, RegExp])[] = [
   ['C1: a removed node answers no clean read', 'endless-lease', /I21/],
   ['C2: only the tail of the epoch answers version queries', 'old-tail-answers', /I10/],
   ['C3: nothing is committed before a removed node is fenced', 'no-fencing', /I21/],
-  ['C4: a lost acknowledgement is asked for again', 'no-retry', /I12/],
-  ['C5: a repeated forward changes nothing', 'duplicate-truncates', /I19|I2[01]/],
+  ['C4: a member requests a lost acknowledgement again', 'no-retry', /I12/],
+  ['C5: a duplicate forward message does not change the log', 'duplicate-truncates', /I19|I2[01]/],
   ['C6: a write is not executed twice when the head changes', 'blind-retry', /I1[01]/],
   [
     'C7: a node that joins at any position serves once it has all entries',
@@ -28,7 +28,7 @@ const CASES: readonly (readonly [string, string, RegExp])[] = [
   ['C11: a coordinator that was replaced grants no lease', 'deposed-grants', /I21/],
   ['C12: a chain waits for its last serving node', 'any-node-restarts', /I22|I4/],
   ['C13: an acknowledged write is on all disks', 'only-tail-syncs', /I20|I6/],
-  ['C14: a layout counts only once the catalog has stored it', 'layout-in-memory', /I20|I1$/],
+  ['C14: a layout takes effect only once the catalog has stored it', 'layout-in-memory', /I20|I1$/],
   ['C15: no version number is used twice', 'version-reused', /I3/],
 ];
 
@@ -72,6 +72,6 @@ test('the first seeds with a chain violate no invariant', () => {
   assert.ok(expectHolds(seeds(4, (seed) => drawPlan(seed, overrides))).versionQueries > 0);
 });
 
-test('a member that restarted while its predecessor waited for it is not kept out', () => {
+test('a member can rejoin if it restarts while its predecessor is waiting for it', () => {
   expectHolds([drawPlan(5037, { protocol: 'chain', machine: 'sqlite' })]);
 });

@@ -1,4 +1,7 @@
-/** The client interface of a simulated node: the real read and write paths, without a protocol. */
+/**
+ * The client interface of a simulated node. It calls the production read and write paths directly,
+ * without HTTP or any other client protocol.
+ */
 import { must } from '../src/base/assert.ts';
 import { decodeText, encodeText } from '../src/base/bytes.ts';
 import type { Clock } from '../src/base/clock.ts';
@@ -18,23 +21,26 @@ import { Writes, type WrittenReply } from '../src/db/write.ts';
 import type { Calls } from '../src/peer/calls.ts';
 import type { Index, Term } from '../src/raft/entry.ts';
 import type { Replica } from '../src/replica/replica.ts';
-import { askedOf, workOfOp } from './asked.ts';
 import { decodeExecuted, type Executions } from './executions.ts';
 import type { Level } from './history.ts';
-import type { Answered, MachineKind, SimulatedMachine } from './machine-kind.ts';
+import type { ReadResult, MachineKind, SimulatedMachine } from './machine-kind.ts';
 import type { Op, OpResult } from './model.ts';
 import type { Participant } from './participant.ts';
 import type { Setup } from './plan.ts';
 import { runTransaction } from './transaction-client.ts';
+import { decodeWork, workOfOp } from './work-encoding.ts';
 
-/** An operation to run. */
+/** A client's request to run one operation. */
 export interface Request {
   readonly op: Op;
   readonly level: Level;
   readonly timeoutMs: number;
   /** The idempotency key of a write that may be retried; otherwise null. */
   readonly key: RequestKey | null;
-  /** A stale read fails if the last leader contact is older than this; 0 means no limit. */
+  /**
+   * A read at level `none` fails if the node has not heard from the leader for this long. 0 means
+   * no limit.
+   */
   readonly freshnessMs: number;
 }
 
@@ -46,6 +52,7 @@ export type Answer =
       readonly index: Index;
       /** The serial number of the execution that produced the result; 0 for a read. */
       readonly serial: number;
+      /** Whether the node that received the request served it without forwarding it. */
       readonly here: boolean;
     }
   | { readonly ok: false; readonly error: QuorliteError };
@@ -63,7 +70,7 @@ interface Parts {
   readonly replica: Replica;
   readonly calls: Calls;
   readonly clock: Clock;
-  /** Null on a witness. */
+  /** The node's state machine. Null on a witness node, which stores no data. */
   readonly machine: SimulatedMachine | null;
   readonly executions: Executions | null;
   readonly setup: Setup;
@@ -84,9 +91,9 @@ export function makeClientPort(parts: Parts): ClientPort {
     random,
     execute: (work, deadline, { key }) => {
       group.watch.onExecute(participant);
-      const asked = askedOf(work);
+      const decoded = decodeWork(work);
       const here = must(executions, () => `${id} is a witness and must not execute commands`);
-      return 'texts' in asked ? here.step(asked, deadline) : here.run(asked, deadline, key);
+      return 'texts' in decoded ? here.step(decoded, deadline) : here.run(decoded, deadline, key);
     },
   });
   const verification = new Verification({ ...common, machine: machine ?? NO_DATA });
@@ -108,7 +115,7 @@ export function makeClientPort(parts: Parts): ClientPort {
         reading.read(
           { ...NO_BOUNDS, work, level, timeoutMs, freshnessMs, forward: true },
           settle(({ body, servedBy }) => {
-            const { result, version } = decodeSaid(body);
+            const { result, version } = decodeLocalRead(body);
             return { ok: true, result, index: version, serial: 0, here: servedBy === null };
           }),
         );
@@ -141,7 +148,7 @@ export function makeClientPort(parts: Parts): ClientPort {
 const LIMITS: TransactionLimits = { idleMs: 200, totalMs: 1000 };
 
 /** The result of a read, with the node's term when the read started. */
-interface Said extends Answered {
+interface LocalRead extends ReadResult {
   readonly term: Term;
 }
 
@@ -161,16 +168,16 @@ function makeReading(parts: Parts, questions: Questions): Reading {
     engine: {
       closedBy: 0,
       keep: () => {
-        throw new Error('The workload has no transactions that only read');
+        throw new Error('The simulator does not support read-only transactions');
       },
       query: ({ work }, settle) => {
         watch.onRead(participant);
         const { term } = replica.leadership;
         const here = must(machine, () => `${participant.id} is a witness and must not serve reads`);
-        here.ask(askedOf(work) as Op, {
+        here.ask(decodeWork(work) as Op, {
           resolve: (answered) => {
-            const said: Said = { ...answered, term };
-            settle.resolve(encodeText(JSON.stringify(said)));
+            const localRead: LocalRead = { ...answered, term };
+            settle.resolve(encodeText(JSON.stringify(localRead)));
           },
           reject: (error) => {
             settle.reject(error);
@@ -187,7 +194,7 @@ function makeReading(parts: Parts, questions: Questions): Reading {
       resolve: (reply) => {
         const { level } = request;
         if (reply.servedBy === null)
-          watch.onServed(participant, { level, ...decodeSaid(reply.body) });
+          watch.onServed(participant, { level, ...decodeLocalRead(reply.body) });
         settle.resolve(reply);
       },
       reject: (error) => {
@@ -198,6 +205,6 @@ function makeReading(parts: Parts, questions: Questions): Reading {
   return reading;
 }
 
-function decodeSaid(body: Uint8Array): Said {
-  return JSON.parse(decodeText(body)) as Said;
+function decodeLocalRead(body: Uint8Array): LocalRead {
+  return JSON.parse(decodeText(body)) as LocalRead;
 }

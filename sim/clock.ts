@@ -1,6 +1,6 @@
 import type { Clock, Timer } from '../src/base/clock.ts';
 import type { Events } from './events.ts';
-import type { Life } from './life.ts';
+import type { Lifetime } from './lifetime.ts';
 
 /** How long a turn of the event loop takes. */
 const TURN_MS = 0.02;
@@ -17,55 +17,55 @@ export class MachineClock {
   rate = 1;
   /** How far the wall clock is ahead of the correct time. */
   calendarAheadMs = 0;
-  #trueAt = 0;
-  #shownAt: number;
+  #readingAt = 0;
+  #reading: number;
 
-  /** `shownAt` is what the monotonic clock shows at the start. */
-  constructor(shownAt: number) {
-    this.#shownAt = shownAt;
+  /** `reading` is the value of the monotonic clock at the start of the simulation. */
+  constructor(reading: number) {
+    this.#reading = reading;
   }
 
   /** Sets the clock's speed, starting at global time `at`. */
   setRate(at: number, rate: number): void {
-    this.#shownAt = this.shown(at);
-    this.#trueAt = at;
+    this.#reading = this.read(at);
+    this.#readingAt = at;
     this.rate = rate;
   }
 
   /** Returns the monotonic clock's reading at global time `at`. */
-  shown(at: number): number {
-    return this.#shownAt + (at - this.#trueAt) * this.rate;
+  read(at: number): number {
+    return this.#reading + (at - this.#readingAt) * this.rate;
   }
 }
 
 /** The clock of one simulated process. The real implementation is in `src/host/system.ts`. */
 export class SimulatedClock implements Clock {
   readonly #events: Events;
-  readonly #life: Life;
+  readonly #lifetime: Lifetime;
   readonly #machine: MachineClock;
 
   constructor(options: {
     readonly events: Events;
-    readonly life: Life;
+    readonly lifetime: Lifetime;
     readonly machine: MachineClock;
   }) {
     this.#events = options.events;
-    this.#life = options.life;
+    this.#lifetime = options.lifetime;
     this.#machine = options.machine;
   }
 
   now(): number {
-    return this.#machine.shown(this.#life.time);
+    return this.#machine.read(this.#lifetime.time);
   }
 
   calendar(): number {
     const ahead = this.#machine.calendarAheadMs;
-    return CALENDAR_START_MS + Math.floor(this.#life.time) + ahead;
+    return CALENDAR_START_MS + Math.floor(this.#lifetime.time) + ahead;
   }
 
   after(delayMs: number, fire: () => void): Timer {
-    const at = this.#life.time + Math.max(TIMER_MS_MIN, delayMs) / this.#machine.rate;
-    const event = this.#events.at(at, this.#life, fire, 'timer');
+    const at = this.#lifetime.time + Math.max(TIMER_MS_MIN, delayMs) / this.#machine.rate;
+    const event = this.#events.at(at, this.#lifetime, fire, 'timer');
     return {
       cancel: () => {
         event.run = null;
@@ -74,7 +74,7 @@ export class SimulatedClock implements Clock {
   }
 
   defer(run: () => void): void {
-    this.#events.at(this.#life.time + TURN_MS, this.#life, run, 'timer');
+    this.#events.at(this.#lifetime.time + TURN_MS, this.#lifetime, run, 'timer');
   }
 
   /** Same as `defer`, because every simulated event runs in its own event loop turn. */

@@ -6,13 +6,13 @@ import { type Coverage, type Counter, noCoverage } from './counters.ts';
 import { Events } from './events.ts';
 import { SimulatedGroup } from './group.ts';
 import { kindOf } from './kinds.ts';
-import type { Life } from './life.ts';
+import type { Lifetime } from './lifetime.ts';
 import type { Mutation } from './mutations.ts';
 import { NetworkConditions } from './network-conditions.ts';
 import { Network } from './network.ts';
-import { addressOf, type Ending, SimulatedNode } from './node.ts';
+import { addressOf, type Exit, SimulatedNode } from './node.ts';
 import type { Setup } from './plan.ts';
-import { Chance } from './random.ts';
+import { Randomness } from './random.ts';
 import { Trace } from './trace.ts';
 import { Violation } from './watch.ts';
 
@@ -22,13 +22,13 @@ const RESTART_MS = 700;
 /** The limit on consecutive failed starts while the disk is healthy. */
 const FAILED_STARTS_MAX = 3;
 
-/** A cluster in a simulated world. */
+/** A simulated cluster: its nodes, its network, and the event queue that drives them. */
 export class Cluster {
   readonly events: Events = new Events();
-  readonly chance: Chance;
+  readonly randomness: Randomness;
   readonly setup: Setup;
   readonly conditions: NetworkConditions = new NetworkConditions();
-  readonly trail: Trace = new Trace();
+  readonly eventTrace: Trace = new Trace();
   readonly coverage: Coverage = noCoverage();
   readonly network: Network;
   readonly nodes: readonly SimulatedNode[];
@@ -43,13 +43,13 @@ export class Cluster {
     readonly mutation: Mutation | null;
   }) {
     const { setup, mutation } = options;
-    this.chance = new Chance(options.seed);
+    this.randomness = new Randomness(options.seed);
     this.setup = setup;
     this.conditions.delayMsMin = setup.delayMsMin;
     this.conditions.delayMsMean = setup.delayMsMean;
     this.network = new Network({
       events: this.events,
-      chance: this.chance,
+      randomness: this.randomness,
       conditions: this.conditions,
       observer: {
         onSent: (from, _to, packet) => {
@@ -63,24 +63,34 @@ export class Cluster {
         },
       },
     });
-    const { events, chance, network, count, trace, trail } = this;
+    const { events, randomness, network, count, trace, eventTrace } = this;
     const kind = kindOf(setup.machine, mutation);
     const skipped = mutation?.skipped ?? [];
-    const common = { kind, setup, events, trace: trail, count, skipped };
+    const common = { kind, setup, events, trace: eventTrace, count, skipped };
     this.main = new SimulatedGroup({ ...common, id: CLUSTER_GROUP, chain: null });
     const chain =
-      setup.chain === undefined ? null : new SimulatedCatalog(this.main.truth, setup.chain);
+      setup.chain === undefined ? null : new SimulatedCatalog(this.main.globalLog, setup.chain);
     this.groups =
       setup.groups === 1
         ? [this.main]
         : [this.main, new SimulatedGroup({ ...common, id: FIRST_GROUP, chain })];
     const { groups } = this;
-    const around = { events, chance, network, setup, kind, groups, mutation, count, trace };
+    const environment = {
+      events,
+      randomness,
+      network,
+      setup,
+      kind,
+      groups,
+      mutation,
+      count,
+      trace,
+    };
     const founders = Array.from({ length: setup.nodes }, (_, number) => addressOf(number));
     this.nodes = Array.from({ length: setup.nodes + setup.spares }, (_, number) => {
       const expect = number < setup.nodes && setup.nodes > 1 ? setup.nodes : 0;
       const join = setup.nodes === 1 && number === 0 ? [] : founders;
-      return this.#watchEndings(new SimulatedNode(around, { number, join, expect }));
+      return this.#watchExits(new SimulatedNode(environment, { number, join, expect }));
     });
   }
 
@@ -89,12 +99,15 @@ export class Cluster {
   };
 
   readonly trace = (node: number, sign: string, detail: string): void => {
-    this.trail.add({ at: this.events.now, node, sign, detail });
+    this.eventTrace.add({ at: this.events.now, node, sign, detail });
   };
 
-  /** Starts a node's process, unless it is running or retired. A failed start is retried later. */
+  /**
+   * Starts a node's process, unless it is already running or the node is permanently stopped. A
+   * failed start is retried later.
+   */
   boot(node: SimulatedNode): void {
-    if (node.life === null && !node.retired) node.start();
+    if (node.lifetime === null && !node.retired) node.start();
   }
 
   bootLater(node: SimulatedNode, afterMs: number): void {
@@ -108,23 +121,26 @@ export class Cluster {
     return this.coverage.pagesDamaged > 0 || this.nodes.some(({ watched }) => watched.tainted);
   }
 
-  /** The node that leads the main group with the highest term; null when none does. */
+  /**
+   * Returns the main group's leader, or null. If several nodes claim to lead, the highest term
+   * wins.
+   */
   leader(): SimulatedNode | null {
     return this.main.leader()?.node ?? null;
   }
 
-  #watchEndings(node: SimulatedNode): SimulatedNode {
+  #watchExits(node: SimulatedNode): SimulatedNode {
     node.onUp = () => {
       this.#failedStarts.delete(node.number);
     };
-    node.onEnding = (ending) => {
-      if (ending.isStart) this.#onFailedStart(node, ending);
-      else this.#onEnding(node, ending);
+    node.onExit = (exit) => {
+      if (exit.isStart) this.#onFailedStart(node, exit);
+      else this.#onExit(node, exit);
     };
     return node;
   }
 
-  #onFailedStart(node: SimulatedNode, { code, message }: Ending): void {
+  #onFailedStart(node: SimulatedNode, { code, message }: Exit): void {
     this.count('refusedStarts');
     const failures = (this.#failedStarts.get(node.number) ?? 0) + 1;
     this.#failedStarts.set(node.number, failures);
@@ -135,12 +151,12 @@ export class Cluster {
     else if (failures >= failuresMax && !full) {
       throw new Violation(
         'L1',
-        `${node.id} does not start although its disk is not corrupted: ${code}: ${message}`,
+        `${node.id} fails to start although its disk is not corrupted. ${message} (${code})`,
       );
     } else this.bootLater(node, RESTART_MS);
   }
 
-  #onEnding(node: SimulatedNode, { code }: Ending): void {
+  #onExit(node: SimulatedNode, { code }: Exit): void {
     if (code === 'wrong-incarnation' || code === 'not-member') {
       this.count('refusedIdentities');
       node.retired = true;
@@ -155,14 +171,14 @@ export class Cluster {
     return this.groups.find((group) => group.id === id) ?? this.main;
   }
 
-  #onSent(from: Life, packet: Packet): void {
+  #onSent(from: Lifetime, packet: Packet): void {
     const group = this.#groupOf(packet);
     const participant = group.participants[from.node];
-    if (participant !== undefined && participant.life === from)
+    if (participant !== undefined && participant.lifetime === from)
       group.watch.onSent(participant, packet);
   }
 
-  #onLink(what: 'connected' | 'disconnected' | 'refused', from: Life, to: NodeId): void {
+  #onLink(what: 'connected' | 'disconnected' | 'refused', from: Lifetime, to: NodeId): void {
     this.trace(from.node, what === 'connected' ? '++' : what === 'refused' ? '!!' : '--', to);
   }
 }

@@ -1,4 +1,7 @@
-/** Coverage counters. Each event must occur in some run; otherwise it has not been tested. */
+/**
+ * The names of the coverage counters. Each counts one kind of event. If a counter stays at zero in
+ * all simulations, that event has not been tested.
+ */
 export const COUNTERS = [
   'elections',
   'preVotesRefused',
@@ -50,8 +53,9 @@ export const COUNTERS = [
 /** Events that occur only with SQLite. The model state machine does not deduplicate requests. */
 export const SQLITE_ONLY: ReadonlySet<Counter> = new Set<Counter>(['repeatedWrites']);
 
-/** Events that occur only with one of the two protocols, chain replication or Raft. */
+/** Events that occur only with chain replication. */
 export const CHAIN_ONLY: readonly Counter[] = ['versionQueries', 'removalsAcknowledged'];
+/** Events that occur only with Raft. */
 export const RAFT_ONLY: readonly Counter[] = ['groupsAsleep', 'witnessTransfers'];
 
 /** The name of a counter. */

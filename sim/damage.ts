@@ -2,7 +2,10 @@
 import type { Cluster } from './cluster.ts';
 import type { SimulatedNode } from './node.ts';
 
-/** Flips a bit in the database of a node that can recover from another node's snapshot. */
+/**
+ * Flips a bit in a database file of `node`. Does nothing unless the node is a voter, because it
+ * needs a snapshot from another member to recover.
+ */
 export function damagePage(cluster: Cluster, node: SimulatedNode): void {
   const config = cluster.leader()?.watched.core?.config;
   if (config === undefined || !config.voters.includes(node.id)) return;
@@ -23,19 +26,20 @@ export function verify(cluster: Cluster, node: SimulatedNode | null, timeoutMs: 
   const client = node?.client ?? null;
   if (node === null || client === null) return;
   const full = cluster.coverage.verifications % 2 === 0;
-  // Detect a node that was repaired, responded and crashed again during the verification.
-  const stateOf = ({ watched }: SimulatedNode): string => `${watched.life}/${watched.replaced}`;
+  // A node that is unavailable both before and after the verification may have responded in
+  // between. To detect that, remember each node's process and its number of installed snapshots.
+  const stateOf = ({ watched }: SimulatedNode): string => `${watched.lifetime}/${watched.replaced}`;
   const before = new Map(cluster.nodes.map((one) => [one.id, stateOf(one)]));
   const down = cluster.nodes.filter(isSilent);
   client.verify(
     { timeoutMs, full },
     {
-      resolve: (said) => {
+      resolve: (verified) => {
         const silent = down.filter((one) => isSilent(one) && stateOf(one) === before.get(one.id));
-        cluster.main.comparisons.require(said, full, new Set(silent.map(({ id }) => id)));
+        cluster.main.comparisons.require(verified, full, new Set(silent.map(({ id }) => id)));
         cluster.count('verifications');
-        if (said.nodes.some(({ hash }) => hash === null)) cluster.count('verificationsPartial');
-        cluster.trace(node.number, 'vf', `${full ? 'contents' : 'digests'} at ${said.index}`);
+        if (verified.nodes.some(({ hash }) => hash === null)) cluster.count('verificationsPartial');
+        cluster.trace(node.number, 'vf', `${full ? 'contents' : 'digests'} at ${verified.index}`);
       },
       reject: (error) => {
         cluster.trace(node.number, 'vf', error.message);
@@ -45,6 +49,6 @@ export function verify(cluster: Cluster, node: SimulatedNode | null, timeoutMs: 
 }
 
 /** Whether a node is down or damaged, and therefore cannot report its state. */
-function isSilent({ life, watched }: SimulatedNode): boolean {
-  return life === null || watched.damaged;
+function isSilent({ lifetime, watched }: SimulatedNode): boolean {
+  return lifetime === null || watched.damaged;
 }

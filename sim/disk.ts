@@ -1,16 +1,16 @@
 /**
  * The simulated disk. A machine's disk survives process restarts. Each process accesses it through
- * its own `Disk`, whose calls advance that process's time.
+ * its own `Disk`, whose blocking calls advance that process's clock.
  *
  * A power loss keeps all synced data. Of the unsynced 512-byte sectors it keeps none, all, a prefix
- * or a random subset. Unsynced directory changes can be lost too, but keep their order. A process
- * crash loses nothing and makes nothing durable.
+ * or a random subset. It can also lose the most recent unsynced directory changes. A process crash
+ * loses nothing and makes nothing durable.
  */
 import { QuorliteError } from '../src/base/errors.ts';
 import type { Disk, DiskFile, SyncDone } from '../src/storage/disk.ts';
 import type { Events } from './events.ts';
 import { Inode, SECTOR_BYTES, type TearStyle } from './inode.ts';
-import type { Life } from './life.ts';
+import type { Lifetime } from './lifetime.ts';
 import type { Draw } from './random.ts';
 
 /** The latency and the currently active faults of a disk. */
@@ -25,8 +25,8 @@ export interface DiskCondition {
   full: boolean;
   /** The next operation of this kind fails, once. */
   failNext: 'none' | 'sync' | 'write' | 'read' | 'directory';
-  /** Syncs report success but do nothing. Only mutation tests set this. */
-  lies: boolean;
+  /** If true, file syncs report success but do nothing. Only a deliberate bug sets this. */
+  ignoresSyncs: boolean;
 }
 
 /** A directory change that a power loss may undo. */
@@ -60,7 +60,7 @@ export class MachineDisk {
     hangUntil: 0,
     full: false,
     failNext: 'none',
-    lies: false,
+    ignoresSyncs: false,
   };
   readonly events: Events;
   /** Called once, when the next sync starts, with the time at which it will complete. */
@@ -94,8 +94,8 @@ export class MachineDisk {
   }
 
   /** The disk as one process sees it. */
-  mount(life: Life): Disk {
-    return new MountedDisk(this, life);
+  mount(lifetime: Lifetime): Disk {
+    return new MountedDisk(this, lifetime);
   }
 
   /** Names of all files, sorted. */
@@ -151,7 +151,7 @@ export class MachineDisk {
     return hangUntil > at ? hangUntil - at + takes : takes;
   }
 
-  /** Whether this operation must fail. Consumes the injected failure if so. */
+  /** Returns whether a failure was injected for the next operation of `kind`, and clears it. */
   fails(kind: DiskCondition['failNext']): boolean {
     if (this.condition.failNext !== kind) return false;
     this.condition.failNext = 'none';
@@ -159,8 +159,8 @@ export class MachineDisk {
   }
 
   /**
-   * Applies completed directory syncs. Each covers all earlier changes, even if an earlier sync is
-   * still in progress.
+   * Makes directory changes durable if their sync has completed by time `at`. A sync covers all
+   * earlier changes in its directory, even if an older sync is still in progress.
    */
   #settleNames(at: number): void {
     for (;;) {
@@ -202,7 +202,7 @@ export class MachineDisk {
     const { onSync } = this;
     this.onSync = null;
     onSync?.(completesAt);
-    if (this.condition.lies) return;
+    if (this.condition.ignoresSyncs) return;
     inode.beginSync(begunAt, completesAt);
     this.#syncing.add(inode);
   }
@@ -226,7 +226,7 @@ export class MachineDisk {
     this.#syncing.clear();
   }
 
-  /** The machine lost its power at `at`. */
+  /** Handles a power loss at time `at`. A random part of the unsynced data is lost. */
   onPowerLoss(at: number): TearReport {
     this.settle(at);
     for (const inode of this.#names.values()) inode.undoAfter(at);
@@ -268,7 +268,7 @@ export class MachineDisk {
     const used = usedOf(path);
     if (inode === undefined || used === 0) return null;
     if (how === 'bit-flip') {
-      // Aim near the start of the sector, where a frame is. The rest may be zero padding.
+      // Flip a bit near the start of the sector, because the rest may be unused padding.
       const sector = this.#faultRandom.below(Math.ceil(used / SECTOR_BYTES));
       const position = sector * SECTOR_BYTES + this.#faultRandom.below(160);
       inode.flip(position, 1 << this.#faultRandom.below(8));
@@ -300,22 +300,22 @@ export class MachineDisk {
 /** One process's view of a machine's disk. Synchronous calls block that process. */
 class MountedDisk implements Disk {
   readonly #machine: MachineDisk;
-  readonly #life: Life;
+  readonly #lifetime: Lifetime;
 
-  constructor(machine: MachineDisk, life: Life) {
+  constructor(machine: MachineDisk, lifetime: Lifetime) {
     this.#machine = machine;
-    this.#life = life;
+    this.#lifetime = lifetime;
   }
 
   open(path: string, mode: 'create' | 'existing'): DiskFile {
     const machine = this.#machine;
-    if (mode === 'existing') return new MountedFile(machine, this.#life, this.#inode(path));
+    if (mode === 'existing') return new MountedFile(machine, this.#lifetime, this.#inode(path));
     if (machine.find(path) !== undefined) throw broken(`open ${path}: it exists`);
     if (!machine.hasDirectory(directoryOf(path))) throw broken(`open ${path}: no such directory`);
     if (machine.condition.full) throw noSpace(`open ${path}`);
     const inode = new Inode();
-    machine.link(path, inode, this.#life.time);
-    return new MountedFile(machine, this.#life, inode);
+    machine.link(path, inode, this.#lifetime.time);
+    return new MountedFile(machine, this.#lifetime, inode);
   }
 
   exists(path: string): boolean {
@@ -324,7 +324,7 @@ class MountedDisk implements Disk {
 
   list(directory: string): string[] {
     const prefix = directory.endsWith('/') ? directory : `${directory}/`;
-    if (!this.#machine.hasDirectory(directory)) throw broken(`list ${directory}: not there`);
+    if (!this.#machine.hasDirectory(directory)) throw broken(`list ${directory}: not found`);
     return this.#machine
       .files()
       .filter((path) => path.startsWith(prefix) && !path.slice(prefix.length).includes('/'))
@@ -332,7 +332,7 @@ class MountedDisk implements Disk {
   }
 
   makeDirectory(path: string): void {
-    this.#machine.addDirectory(path, this.#life.time);
+    this.#machine.addDirectory(path, this.#lifetime.time);
   }
 
   readAll(path: string): Uint8Array {
@@ -343,25 +343,25 @@ class MountedDisk implements Disk {
   rename(from: string, to: string): void {
     this.#inode(from);
     if (this.#machine.fails('directory')) throw broken(`rename ${from}`);
-    this.#machine.rename(from, to, this.#life.time);
+    this.#machine.rename(from, to, this.#lifetime.time);
   }
 
   remove(path: string): void {
     this.#inode(path);
-    this.#machine.unlink(path, this.#life.time);
+    this.#machine.unlink(path, this.#lifetime.time);
   }
 
   syncDirectory(directory: string): void {
-    this.#life.block(this.#machine.syncTakes(this.#life.time));
+    this.#lifetime.block(this.#machine.syncTakes(this.#lifetime.time));
     if (this.#machine.fails('directory')) throw broken(`sync directory ${directory}`);
-    this.#machine.keepNames(directory, this.#life.time);
+    this.#machine.keepNames(directory, this.#lifetime.time);
   }
 
   syncDirectorySoon(directory: string, done: SyncDone): void {
-    const at = this.#life.time + this.#machine.syncTakes(this.#life.time);
+    const at = this.#lifetime.time + this.#machine.syncTakes(this.#lifetime.time);
     const fails = this.#machine.fails('directory');
     if (!fails) this.#machine.keepNames(directory, at);
-    this.#machine.events.at(at, this.#life, () => {
+    this.#machine.events.at(at, this.#lifetime, () => {
       done(fails ? broken(`sync directory ${directory}`) : null);
     });
   }
@@ -372,19 +372,19 @@ class MountedDisk implements Disk {
 
   #inode(path: string): Inode {
     const inode = this.#machine.find(path);
-    if (inode === undefined) throw broken(`open ${path}: not there`);
+    if (inode === undefined) throw broken(`open ${path}: not found`);
     return inode;
   }
 }
 
 class MountedFile implements DiskFile {
   readonly #machine: MachineDisk;
-  readonly #life: Life;
+  readonly #lifetime: Lifetime;
   readonly #inode: Inode;
 
-  constructor(machine: MachineDisk, life: Life, inode: Inode) {
+  constructor(machine: MachineDisk, lifetime: Lifetime, inode: Inode) {
     this.#machine = machine;
-    this.#life = life;
+    this.#lifetime = lifetime;
     this.#inode = inode;
   }
 
@@ -410,29 +410,29 @@ class MountedFile implements DiskFile {
   }
 
   sync(): void {
-    const takes = this.#machine.syncTakes(this.#life.time);
+    const takes = this.#machine.syncTakes(this.#lifetime.time);
     if (this.#machine.fails('sync')) {
-      this.#life.block(takes);
+      this.#lifetime.block(takes);
       this.#inode.failSync();
       throw broken('sync');
     }
-    const { time } = this.#life;
+    const { time } = this.#lifetime;
     this.#machine.beginSync(this.#inode, time, time + takes);
-    this.#life.block(takes);
+    this.#lifetime.block(takes);
   }
 
   syncSoon(done: SyncDone): void {
     const machine = this.#machine;
-    const at = this.#life.time + machine.syncTakes(this.#life.time);
+    const at = this.#lifetime.time + machine.syncTakes(this.#lifetime.time);
     if (machine.fails('sync')) {
       this.#inode.failSync();
-      machine.events.at(at, this.#life, () => {
+      machine.events.at(at, this.#lifetime, () => {
         done(broken('sync'));
       });
       return;
     }
-    machine.beginSync(this.#inode, this.#life.time, at);
-    machine.events.at(at, this.#life, () => {
+    machine.beginSync(this.#inode, this.#lifetime.time, at);
+    machine.events.at(at, this.#lifetime, () => {
       machine.settle(at);
       done(null);
     });
@@ -441,7 +441,7 @@ class MountedFile implements DiskFile {
   close(): void {}
 
   #when(): { readonly at: number; readonly now: number } {
-    return { at: this.#life.time, now: this.#machine.events.now };
+    return { at: this.#lifetime.time, now: this.#machine.events.now };
   }
 }
 

@@ -4,9 +4,9 @@ import { test } from 'node:test';
 import { MachineClock, SimulatedClock } from './clock.ts';
 import { Events } from './events.ts';
 import { banNondeterminism } from './globals.ts';
-import { Life } from './life.ts';
+import { Lifetime } from './lifetime.ts';
 
-test('step() runs events by time, then in the order they were made', () => {
+test('step() runs events by time, then in the order they were scheduled', () => {
   const events = new Events();
   const seen: string[] = [];
   events.at(5, null, () => seen.push('c'));
@@ -20,8 +20,8 @@ test('step() runs events by time, then in the order they were made', () => {
 test('step() skips dead processes and delays stalled ones, running timers first', () => {
   const events = new Events();
   const seen: string[] = [];
-  const dead = new Life(events, 0, 0);
-  const stalled = new Life(events, 1, 1);
+  const dead = new Lifetime(events, 0, 0);
+  const stalled = new Lifetime(events, 1, 1);
   events.at(1, dead, () => seen.push('dead'));
   events.at(2, stalled, () => seen.push('message'));
   events.at(3, stalled, () => seen.push('timer'), 'timer');
@@ -32,21 +32,21 @@ test('step() skips dead processes and delays stalled ones, running timers first'
   assert.ok(events.now >= 10);
 });
 
-test('a call that blocks moves the clock of its process and of no other', () => {
+test('a blocking call advances the clock of its process, but not global time', () => {
   const events = new Events();
-  const life = new Life(events, 0, 0);
-  const clock = new SimulatedClock({ events, life, machine: new MachineClock(100) });
-  life.block(7);
+  const lifetime = new Lifetime(events, 0, 0);
+  const clock = new SimulatedClock({ events, lifetime, machine: new MachineClock(100) });
+  lifetime.block(7);
   assert.equal(clock.now(), 107);
   assert.equal(events.now, 0);
 });
 
 test('a clock at double speed fires timers in half the time', () => {
   const events = new Events();
-  const life = new Life(events, 0, 0);
+  const lifetime = new Lifetime(events, 0, 0);
   const machine = new MachineClock(0);
   machine.setRate(0, 2);
-  const clock = new SimulatedClock({ events, life, machine });
+  const clock = new SimulatedClock({ events, lifetime, machine });
   clock.after(100, () => {});
   events.step();
   assert.equal(events.now, 50);

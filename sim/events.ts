@@ -1,15 +1,20 @@
-import type { Life } from './life.ts';
+import type { Lifetime } from './lifetime.ts';
 
-/** A scheduled event. After a stall, `phase` makes delayed timers run before delayed input. */
+/** A callback that is scheduled to run at a simulated time. */
 export interface Event {
   time: number;
+  /** Orders events that have the same time. The lower number runs first. */
   tie: number;
-  readonly life: Life | null;
+  readonly lifetime: Lifetime | null;
+  /** When a stalled process resumes, its overdue timers run before its overdue input. */
   readonly phase: 'timer' | 'input';
   run: (() => void) | null;
 }
 
-/** The delay of input events after a stall, so that timers run first, as in Node.js. */
+/**
+ * When a stalled process resumes, its input events wait this much longer than its timers. The
+ * timers therefore run first, as in Node.js.
+ */
 const POLL_MS = 0.01;
 
 /**
@@ -35,10 +40,16 @@ export class Events {
   }
 
   /**
-   * Schedules `run` for `time`. It is skipped if its process, given as `life`, has ended by then.
+   * Schedules `run` for `time`. If `lifetime` is given, the event belongs to that process and is
+   * dropped when the process ends.
    */
-  at(time: number, life: Life | null, run: () => void, phase: Event['phase'] = 'input'): Event {
-    const event: Event = { time: Math.max(time, this.now), tie: this.#tie++, life, phase, run };
+  at(
+    time: number,
+    lifetime: Lifetime | null,
+    run: () => void,
+    phase: Event['phase'] = 'input',
+  ): Event {
+    const event: Event = { time: Math.max(time, this.now), tie: this.#tie++, lifetime, phase, run };
     this.#push(event);
     return event;
   }
@@ -48,10 +59,10 @@ export class Events {
     for (;;) {
       const event = this.#pop();
       if (event === undefined) return false;
-      const { run, life } = event;
-      if (run === null || (life !== null && !life.alive)) continue;
-      if (life !== null && life.busyUntil > event.time) {
-        event.time = life.busyUntil + (event.phase === 'timer' ? 0 : POLL_MS);
+      const { run, lifetime } = event;
+      if (run === null || (lifetime !== null && !lifetime.alive)) continue;
+      if (lifetime !== null && lifetime.busyUntil > event.time) {
+        event.time = lifetime.busyUntil + (event.phase === 'timer' ? 0 : POLL_MS);
         event.tie = this.#tie++;
         this.#push(event);
         continue;

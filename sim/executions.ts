@@ -3,13 +3,13 @@ import type { QuorliteError } from '../src/base/errors.ts';
 import type { RequestKey } from '../src/command/request-key.ts';
 import type { Index, Term } from '../src/raft/entry.ts';
 import type { Finished } from '../src/replica/machine.ts';
-import type { Step } from './asked.ts';
+import type { Execution, GlobalLog } from './global-log.ts';
 import type { MachineKind, SimulatedMachine } from './machine-kind.ts';
 import type { Op, OpResult } from './model.ts';
-import type { Execution, Truth } from './truth.ts';
+import type { Step } from './work-encoding.ts';
 
 /** The position of a log entry. */
-export interface Place {
+export interface EntryPosition {
   readonly index: Index;
   readonly term: Term;
 }
@@ -18,7 +18,7 @@ export interface Place {
 export interface Executed {
   /** The serial number of the execution that produced the result. */
   readonly serial: number;
-  /** Null if the operation failed and had no effect. */
+  /** The operation's result, or null if it failed and had no effect. */
   readonly result: OpResult;
 }
 
@@ -27,11 +27,11 @@ export interface Executed {
  * the checkers also need the operations.
  */
 export class Executions {
-  readonly #truth: Truth;
+  readonly #globalLog: GlobalLog;
   readonly #kind: MachineKind;
   readonly #machine: SimulatedMachine;
   /** The operations executed since the last entry was appended. */
-  #since: Execution[] = [];
+  #unappended: Execution[] = [];
   #long: Execution | null = null;
   /** Whether the entries of the long-running command are being appended. */
   #isAppending = false;
@@ -40,18 +40,18 @@ export class Executions {
   #hasFailed = false;
 
   constructor(parts: {
-    readonly truth: Truth;
+    readonly globalLog: GlobalLog;
     readonly kind: MachineKind;
     readonly machine: SimulatedMachine;
   }) {
-    this.#truth = parts.truth;
+    this.#globalLog = parts.globalLog;
     this.#kind = parts.kind;
     this.#machine = parts.machine;
   }
 
   /** Executes `op` on the newest state. Returns null if it continues as a long-running command. */
   run(op: Op, deadline: number, key: RequestKey | null): Uint8Array | QuorliteError | null {
-    const execution = { serial: this.#truth.nextSerial(), op };
+    const execution = { serial: this.#globalLog.nextSerial(), op };
     const bytes = this.#machine.run(op, { deadline, key, serial: execution.serial });
     if (bytes instanceof Error) return bytes;
     if (bytes === null) {
@@ -61,7 +61,7 @@ export class Executions {
     const result = this.#kind.resultOf(bytes);
     const serial = this.#kind.serialOf(bytes) ?? execution.serial;
     // A different serial number means that the request is a retry of an earlier execution.
-    if (result !== null && serial === execution.serial) this.#since.push(execution);
+    if (result !== null && serial === execution.serial) this.#unappended.push(execution);
     return encode({ serial, result });
   }
 
@@ -69,61 +69,65 @@ export class Executions {
   step(step: Step, deadline: number): Uint8Array | null {
     const { op } = step;
     const bytes = this.#machine.step(step, deadline);
-    if (bytes !== null) throw new Error('A transaction of several requests began without a thread');
-    this.#long = op === null ? null : { serial: this.#truth.nextSerial(), op };
+    if (bytes !== null) throw new Error('A multi-request transaction ran on the main thread');
+    this.#long = op === null ? null : { serial: this.#globalLog.nextSerial(), op };
     return null;
   }
 
   /**
-   * Wraps the outcome of the long-running command to track its entries and encode its response. If
-   * it produced no entry, it is attributed to the log's `last` entry.
+   * Wraps the outcome of a long-running command to track its entries and encode its response. If
+   * the command produced no entry, it is recorded with the last log entry, which `last` returns.
    */
-  finished(outcome: Finished, last: () => Place): Finished {
+  finished(outcome: Finished, last: () => EntryPosition): Finished {
     const { entries, result } = outcome;
     if (this.#long === null || result === null) return outcome;
-    const said = this.#kind.resultOf(result);
+    const decoded = this.#kind.resultOf(result);
     this.#isAppending = true;
-    this.#hasFailed = said === null;
-    const answer = encode({ ...this.#long, result: said });
+    this.#hasFailed = decoded === null;
+    const answer = encode({ ...this.#long, result: decoded });
     return { ...outcome, entries: this.#watched(entries, last), result: answer };
   }
 
   /**
-   * Records an appended entry and returns the number of commands in it. A long-running command
-   * counts toward its last entry.
+   * Records which commands produced the entry that was just appended, and returns their number. A
+   * command that produced several entries is recorded only with the last of them.
    */
   added(index: Index, term: Term): number {
-    let executed: readonly Execution[] = this.#since;
-    if (!this.#isAppending) this.#since = [];
+    let executed: readonly Execution[] = this.#unappended;
+    if (!this.#isAppending) this.#unappended = [];
     else if (this.#isLast && this.#long !== null) {
       executed = this.#hasFailed ? [] : [this.#long];
       this.drop();
     } else executed = [];
-    this.#truth.mean(index, term, executed);
+    this.#globalLog.recordExecutions(index, term, executed);
     return executed.length;
   }
 
   /** Discards the executions that have not been appended to the log. */
   drop(): void {
-    this.#since = [];
+    this.#unappended = [];
     this.#long = null;
     this.#isAppending = false;
     this.#isLast = false;
   }
 
-  /** Detects the last entry. The driver fetches each entry before it appends the previous one. */
-  *#watched(entries: Iterable<Uint8Array>, last: () => Place): Iterable<Uint8Array> {
+  /**
+   * Yields `entries`, then sets `#isLast`. The replica reads one entry ahead, so the flag is set
+   * just before it appends the last entry.
+   */
+  *#watched(entries: Iterable<Uint8Array>, last: () => EntryPosition): Iterable<Uint8Array> {
     let isEmpty = true;
     for (const entry of entries) {
       isEmpty = false;
       yield entry;
     }
-    if (isEmpty) this.#join(last());
+    if (isEmpty) this.#addExecution(last());
     else this.#isLast = true;
   }
 
-  #join({ index, term }: Place): void {
-    if (this.#long !== null && !this.#hasFailed) this.#truth.join(index, term, this.#long);
+  #addExecution({ index, term }: EntryPosition): void {
+    if (this.#long !== null && !this.#hasFailed)
+      this.#globalLog.addExecution(index, term, this.#long);
     this.drop();
   }
 }

@@ -3,30 +3,30 @@ import type { SimulatedCatalog } from './chain/catalog.ts';
 import { chainInvariants } from './chain/invariants.ts';
 import type { Counter } from './counters.ts';
 import type { Events } from './events.ts';
+import { GlobalLog } from './global-log.ts';
 import { stepInvariants } from './invariants/all.ts';
 import { leaseExclusion } from './invariants/lease-exclusion.ts';
-import { Comparisons } from './invariants/verify-is-true.ts';
+import { Comparisons } from './invariants/verification.ts';
 import type { MachineKind } from './machine-kind.ts';
 import { Oracle } from './oracle.ts';
 import type { Participant } from './participant.ts';
 import type { Setup } from './plan.ts';
 import type { Trace } from './trace.ts';
-import { Truth } from './truth.ts';
 import type { WatchedNode } from './watch.ts';
 import { Watch } from './watching.ts';
 
-/** Invariants that do not apply to a chain, which has no configuration entries and no quorum. */
+/** Invariants that apply only to Raft. A chain has no configuration entries and no quorum. */
 const RAFT_RULES = new Set(['I9', 'I17']);
 
 /** One replication group of the cluster, with its invariant checkers. */
 export class SimulatedGroup {
   readonly id: GroupId;
-  readonly truth: Truth = new Truth();
+  readonly globalLog: GlobalLog = new GlobalLog();
   readonly comparisons: Comparisons = new Comparisons();
   readonly watch: Watch;
-  /** The chain's catalog; null for a Raft group. */
+  /** The catalog that stores the chain's layout. Null if the group uses Raft. */
   readonly chain: SimulatedCatalog | null;
-  /** If set, nodes that start from now on never unload the group. */
+  /** If true, processes that start from now on keep the group loaded even while it is idle. */
   staysAwake = false;
   /** Each node's state for this group, indexed by node number. */
   participants: readonly Participant[] = [];
@@ -45,7 +45,7 @@ export class SimulatedGroup {
     readonly skipped: readonly string[];
   }) {
     const { id, kind, setup, events, trace, count, skipped } = options;
-    const { truth } = this;
+    const { globalLog } = this;
     this.id = id;
     this.chain = options.chain;
     const invariants =
@@ -58,12 +58,12 @@ export class SimulatedGroup {
     this.watch = new Watch({
       world: {
         nodes: this.#nodes,
-        truth,
+        globalLog,
         electionTimeoutMs: setup.electionTimeoutMs,
         now: () => events.now,
       },
       invariants: invariants.filter((invariant) => !skipped.includes(invariant.id)),
-      oracle: new Oracle(truth, setup.keys),
+      oracle: new Oracle(globalLog, setup.keys),
       trace,
       events,
       count,
@@ -81,7 +81,7 @@ export class SimulatedGroup {
     let leader: Participant | null = null;
     for (const participant of this.participants) {
       const { core } = participant.watched;
-      if (core?.role !== 'leader' || participant.life === null) continue;
+      if (core?.role !== 'leader' || participant.lifetime === null) continue;
       if (leader === null || core.term > (leader.watched.core?.term ?? 0)) leader = participant;
     }
     return leader;

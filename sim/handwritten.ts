@@ -40,7 +40,10 @@ export function planOf(
   return { seed, setup: whole, faults: drawn.toSorted((left, right) => left.at - right.at) };
 }
 
-/** Generates faults for each second of a run, except the first two, in which the cluster forms. */
+/**
+ * Calls `faults` for each simulated second and collects the results. Skips the first two seconds,
+ * in which the cluster is still forming.
+ */
 function every(safetyMs: number, faults: (at: number) => readonly Fault[]): Fault[] {
   const all: Fault[] = [];
   for (let at = 2000; at < safetyMs; at += 1000) all.push(...faults(at));

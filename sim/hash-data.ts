@@ -3,8 +3,8 @@ import { hashBytes } from './random.ts';
 const hashes = new WeakMap<Uint8Array, number>();
 
 /**
- * Returns a 32-bit hash of an entry's bytes, which must not be modified. It is cached by array
- * identity, because all simulated nodes share the same array unless they decoded their own copy.
+ * Returns a 32-bit hash of an entry's bytes. Simulated nodes usually share the same array, so the
+ * hash is cached per array. The bytes must not be modified afterwards.
  */
 export function hashData(data: Uint8Array): number {
   const known = hashes.get(data);

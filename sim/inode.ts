@@ -13,7 +13,10 @@ interface PendingSync {
   readonly size: number;
 }
 
-/** The undo record of a write by a process that is running ahead of global time. */
+/**
+ * The data needed to undo a write. After a blocking call, a process's clock is ahead of global
+ * time. If the process crashes before global time catches up, its later writes must be undone.
+ */
 interface EarlyWrite {
   readonly at: number;
   readonly position: number;
@@ -30,11 +33,11 @@ export class Inode {
   #size = 0;
   #durable = new Uint8Array(0);
   #durableSize = 0;
-  /** Sectors written since they were last handed to a sync, in the order of their first write. */
+  /** The sectors written since the last sync started, in the order of their first write. */
   #dirty = new Set<number>();
   #syncs: PendingSync[] = [];
   #early: EarlyWrite[] = [];
-  /** The durable contents are corrupted, but the page cache still hides it. */
+  /** True if the data on disk is corrupted while the page cache still has the correct data. */
   #isCorrupt = false;
 
   get size(): number {
@@ -98,7 +101,10 @@ export class Inode {
     this.#syncs.push({ begunAt, completesAt, sectors, contents, size: this.#size });
   }
 
-  /** Simulates a failed sync: the pages are marked clean, but are not durable (fsyncgate). */
+  /**
+   * Simulates a failed sync. As on Linux, the cached pages are marked clean although they never
+   * reached the disk (known as "fsyncgate").
+   */
   failSync(): void {
     this.#dirty.clear();
   }
@@ -195,7 +201,10 @@ export class Inode {
     this.#durable.copyWithin(to * SECTOR_BYTES, start, start + SECTOR_BYTES);
   }
 
-  /** Makes `count` sectors of `contents`, starting at its sector `from`, durable at `sector`. */
+  /**
+   * Copies `count` sectors to the file's durable contents. `from` is the first sector to read in
+   * `contents`, and `sector` is the first sector to write in the file.
+   */
   #keep(
     sector: number,
     contents: Uint8Array,

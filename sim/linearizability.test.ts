@@ -3,8 +3,8 @@ import { test } from 'node:test';
 
 import { History, type Record } from './history.ts';
 import { checkLinearizability } from './linearizability.ts';
+import { requireMatchesLog } from './log-replay.ts';
 import { Model, type Op, type OpResult } from './model.ts';
-import { requireWitness } from './witness.ts';
 
 interface Step {
   readonly op: Op;
@@ -50,7 +50,7 @@ test('checkLinearizability() accepts overlapping operations in either order', ()
   );
 });
 
-test('checkLinearizability() refuses a read that misses a write acknowledged before', () => {
+test('checkLinearizability() rejects a read that misses an already acknowledged write', () => {
   assert.equal(
     verdict([
       { op: write(1), from: 0, to: 1 },
@@ -61,7 +61,7 @@ test('checkLinearizability() refuses a read that misses a write acknowledged bef
   );
 });
 
-test('checkLinearizability() refuses reads that go back', () => {
+test('checkLinearizability() rejects a read that sees older data than an earlier read', () => {
   assert.equal(
     verdict([
       { op: write(1), from: 0, to: 20 },
@@ -72,7 +72,7 @@ test('checkLinearizability() refuses reads that go back', () => {
   );
 });
 
-test('checkLinearizability() lets an unknown write happen late or never', () => {
+test('checkLinearizability() accepts a write of unknown outcome, applied or not', () => {
   const unknown: Step = { op: write(1), from: 0, to: null };
   assert.equal(verdict([unknown, { op: read, from: 5, to: 6, result: null }]), 'linearizable');
   assert.equal(verdict([unknown, { op: read, from: 5, to: 6, result: 1 }]), 'linearizable');
@@ -91,22 +91,25 @@ test('checkLinearizability() accepts histories from a single state machine', () 
   );
 });
 
-test('requireWitness() rejects responses that contradict the log or real time', () => {
+test('requireMatchesLog() rejects responses that contradict the log or real time', () => {
   const ops = [write(1), write(2)];
   const log = {
     commit: 2,
     executedAt: (index: number) => ops.slice(index - 1, index).map((op) => ({ serial: index, op })),
   };
   const first: Step = { op: write(1), from: 0, to: 1, index: 1 };
-  requireWitness(historyOf([first, { op: read, from: 2, to: 3, result: 1, index: 1 }]), log);
+  requireMatchesLog(historyOf([first, { op: read, from: 2, to: 3, result: 1, index: 1 }]), log);
   assert.throws(
     () =>
-      requireWitness(historyOf([first, { op: read, from: 2, to: 3, result: 2, index: 1 }]), log),
-    /Witness/,
+      requireMatchesLog(historyOf([first, { op: read, from: 2, to: 3, result: 2, index: 1 }]), log),
+    /Log replay/,
   );
   assert.throws(
     () =>
-      requireWitness(historyOf([first, { op: read, from: 2, to: 3, result: null, index: 0 }]), log),
-    /Witness/,
+      requireMatchesLog(
+        historyOf([first, { op: read, from: 2, to: 3, result: null, index: 0 }]),
+        log,
+      ),
+    /Log replay/,
   );
 });

@@ -1,7 +1,10 @@
 /**
- * The black-box checker: is there one order of all operations, each between its call and its
- * return, in which every response is correct? It uses Wing and Gong's search with Lowe's cache, as
- * Porcupine does, on each key separately (linearizability is compositional).
+ * Checks linearizability using only what the clients saw. It searches for a sequential order of the
+ * operations in which every response is correct and each operation takes effect between its call
+ * and its return.
+ *
+ * Like Porcupine, it uses Wing and Gong's search with Lowe's cache. Keys are checked separately,
+ * because a history is linearizable if the history of each key is.
  */
 import type { Record } from './history.ts';
 import type { OpResult } from './model.ts';
@@ -10,13 +13,13 @@ import type { OpResult } from './model.ts';
 export type Verdict =
   | { readonly kind: 'linearizable' }
   | { readonly kind: 'violated'; readonly key: string; readonly records: readonly Record[] }
-  /** The search reached its step limit. This is counted, and is not treated as a pass. */
+  /** The search gave up at its step limit. Such keys are reported as undecided. */
   | { readonly kind: 'unknown'; readonly key: string };
 
 /** The step limit of the search for one key. */
 const STEPS_MAX = 300_000;
 
-/** A call or a return, in a linked list ordered by time. */
+/** The start (call) or end (return) of an operation, in a linked list ordered by time. */
 interface Node {
   readonly record: Record;
   readonly number: number;
@@ -36,7 +39,7 @@ export function checkLinearizability(records: readonly Record[]): Verdict[] {
     if (list === undefined) byKey.set(key, [record]);
     else list.push(record);
   }
-  return [...byKey].map(([key, list]) => judge(key, list));
+  return [...byKey].map(([key, list]) => checkKey(key, list));
 }
 
 /** Whether to check an operation. Excludes failures, weak or stale reads, and unanswered reads. */
@@ -60,7 +63,7 @@ function keyOf({ op }: Record): string | null {
   }
 }
 
-function judge(key: string, records: readonly Record[]): Verdict {
+function checkKey(key: string, records: readonly Record[]): Verdict {
   const head = link(records);
   const done = new Uint8Array(Math.ceil(records.length / 8));
   const cache = new Set<string>();
@@ -98,7 +101,10 @@ function judge(key: string, records: readonly Record[]): Verdict {
   return { kind: 'unknown', key };
 }
 
-/** The state after `record`; null when its answer is impossible in `state`. */
+/**
+ * Applies an operation to a key's value `state`. Returns the new value, or null if the recorded
+ * response could not have come from `state`.
+ */
 function apply(state: string, { op, outcome, result }: Record): string | null {
   const known = outcome === 'ok';
   switch (op.kind) {

@@ -6,15 +6,15 @@ import type { VerifiableMachine } from '../src/db/verify.ts';
 import type { Index } from '../src/raft/entry.ts';
 import type { Machine } from '../src/replica/machine.ts';
 import type { Disk } from '../src/storage/disk.ts';
-import type { Step } from './asked.ts';
 import type { Events } from './events.ts';
-import type { Life } from './life.ts';
+import type { Lifetime } from './lifetime.ts';
 import type { Op, OpResult } from './model.ts';
 import type { Setup } from './plan.ts';
 import type { Draw } from './random.ts';
+import type { Step } from './work-encoding.ts';
 
 /** The options for executing an operation. */
-export interface RunTerms {
+export interface ExecuteOptions {
   readonly deadline: number;
   /** The serial number of this execution, unique within the run. */
   readonly serial: number;
@@ -24,14 +24,14 @@ export interface RunTerms {
 /** A state machine with extra methods for the simulator. */
 export interface SimulatedMachine extends Machine, VerifiableMachine {
   /**
-   * Runs `op` on the newest state, as `Pending.run` does. Returns the encoded result, or null if
-   * `finish` must complete it.
+   * Runs `op` on the newest state, including uncommitted changes. Returns the encoded result, or
+   * null for a long-running command, which the caller must complete with `finish`.
    */
-  run(op: Op, terms: RunTerms): Uint8Array | QuorliteError | null;
-  /** Like `run`, for the next request of a transaction. */
+  run(op: Op, options: ExecuteOptions): Uint8Array | QuorliteError | null;
+  /** Runs one request of a multi-request transaction. Returns null if `finish` must complete it. */
   step(step: Step, deadline: number): Uint8Array | null;
   /** Reads the committed state asynchronously. Rejects with `corrupt` if the state is damaged. */
-  ask(op: Op, settle: Settle<Answered>): void;
+  ask(op: Op, settle: Settle<ReadResult>): void;
   /** Reads the committed state synchronously. @throws {DamagedError} */
   answer(op: Op): OpResult;
   /** Returns the retained change history; null if it is not available. */
@@ -53,24 +53,24 @@ export interface KeptHistory {
 export type Steps = Generator<readonly string[], void, Uint8Array>;
 
 /** The result of a read, and the version of the state that it saw. */
-export interface Answered {
+export interface ReadResult {
   readonly result: OpResult;
   readonly version: Index;
 }
 
-/** A read found corrupted data. The driver has already been notified. */
+/** Thrown when a read finds corrupted data. The replica has already been notified. */
 export class DamagedError extends Error {
   override readonly name = 'DamagedError';
 }
 
 /** The simulated environment of a state machine. */
-export interface MachineSurroundings {
+export interface MachineEnvironment {
   readonly disk: Disk;
   /** The directory for the state machine's files. It already exists. */
   readonly directory: string;
   readonly clock: Clock;
   readonly events: Events;
-  readonly life: Life;
+  readonly lifetime: Lifetime;
   readonly draw: Draw;
   readonly setup: Setup;
 }
@@ -79,20 +79,20 @@ export interface MachineSurroundings {
 export interface MachineKind {
   /** Opens or creates the state in the directory. `done` may be called synchronously. */
   open(
-    around: MachineSurroundings,
+    environment: MachineEnvironment,
     done: (error: Error | null, machine: SimulatedMachine | null) => void,
   ): void;
   /** Decodes a result of `run` or `finish`. */
   resultOf(bytes: Uint8Array): OpResult;
   /**
-   * Returns the serial number of the execution that produced `bytes`; for a retried request, that
-   * of the original. Null if this state machine does not deduplicate requests.
+   * Returns the serial number of the execution that produced the result `bytes`. A retried request
+   * gets the number of its first execution. Null if the result contains no serial number.
    */
   serialOf(bytes: Uint8Array): number | null;
   /** Splits `op` into a multi-request transaction; null if it runs as a single request. */
   transactionOf(op: Op): Steps | null;
-  /** Digest of the state that an entry must be applied to. */
+  /** Returns the digest that the database must have before the entry `data` is applied. */
   baseOf(data: Uint8Array): string;
-  /** Digest of the state after an entry. */
+  /** Returns the digest that the database has after the entry `data` is applied. */
   digestOf(data: Uint8Array): string;
 }

@@ -32,11 +32,11 @@ function main(): void {
       });
       return;
     case 'seed':
-      one(drawPlan(options.seed, wishesOf(options)), options);
+      runTwice(drawPlan(options.seed, overridesOf(options)), options);
       return;
     case 'replay': {
       const plan = readPlan(options.file);
-      if (plan !== null) one(plan, options);
+      if (plan !== null) runTwice(plan, options);
       return;
     }
     case 'mutations':
@@ -49,7 +49,7 @@ function main(): void {
 function requireMutation(name: string | null): void {
   if (name === null || MUTATIONS.some((mutation) => mutation.name === name)) return;
   const names = MUTATIONS.map((mutation) => mutation.name).join(' ');
-  throw new TypeError(`--mutation ${name}: unknown mutation. Valid names: ${names}`);
+  throw new TypeError(`Unknown mutation "${name}". Valid names: ${names}`);
 }
 
 /** Reads a saved plan or regression file. On failure, prints an error and returns null. */
@@ -67,8 +67,8 @@ function readPlan(file: string): Plan | null {
 }
 
 /** Runs one plan twice and checks that both traces are identical. */
-function one(plan: Plan, options: SimOptions): void {
-  const choices = choicesOf(options);
+function runTwice(plan: Plan, options: SimOptions): void {
+  const choices = runOptionsOf(options);
   const report = run(plan, {
     ...choices,
     ...(options.verbose ? { listener: (event) => console.log(lineOf(event)) } : {}),
@@ -77,7 +77,7 @@ function one(plan: Plan, options: SimOptions): void {
   console.log(`trace ${report.hash}, ${report.events} events in ${report.ranMs.toFixed(0)} ms`);
   if (again.hash !== report.hash) {
     console.error(
-      `The same plan gave trace ${again.hash} the second time: the run is not deterministic`,
+      `The simulation is not deterministic: a second run produced trace hash ${again.hash}`,
     );
     process.exitCode = 1;
   }
@@ -88,7 +88,7 @@ function one(plan: Plan, options: SimOptions): void {
 /** Saves and prints a failing plan, after shrinking it if requested. */
 function fail(report: Report, options: SimOptions): void {
   process.exitCode = 1;
-  const shown = options.shrink ? shrink(report.plan, choicesOf(options)).report : report;
+  const shown = options.shrink ? shrink(report.plan, runOptionsOf(options)).report : report;
   const file = `${tmpdir()}/quorlite-sim-${report.plan.seed}.json`;
   writeFileSync(file, `${JSON.stringify(shown.plan, null, 1)}\n`);
   const command = `npm run sim -- --replay ${file}${flagsOf(options)}`;
@@ -101,11 +101,11 @@ function flagsOf({ mutation, machine }: SimOptions): string {
   return machine === 'model' ? bug : `${bug} --machine ${machine}`;
 }
 
-function wishesOf({ nodes, machine, protocol }: SimOptions): SetupOverrides {
+function overridesOf({ nodes, machine, protocol }: SimOptions): SetupOverrides {
   return { machine, protocol, ...(nodes === null ? {} : { nodes }) };
 }
 
-function choicesOf(options: SimOptions): RunOptions {
+function runOptionsOf(options: SimOptions): RunOptions {
   const mutation = MUTATIONS.find(({ name }) => name === options.mutation) ?? null;
   return { mutation };
 }

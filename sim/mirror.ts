@@ -3,10 +3,10 @@ import type { Entry, HardState, Index, Position, Term } from '../src/raft/entry.
 import { hashData } from './hash-data.ts';
 import { fold } from './random.ts';
 
-/** A copy of a node's log and hard state, rebuilt from its journal writes. */
+/** A copy of a node's log, current term and vote, rebuilt from its journal writes. */
 export class LogMirror {
   hardState: HardState = { term: 0, vote: null };
-  /** Where the log starts. */
+  /** The position just before the first log entry. A snapshot covers everything up to here. */
   mark: Position = { index: 0, term: 0 };
   #terms: Term[] = [];
   #hashes: number[] = [];
@@ -26,7 +26,7 @@ export class LogMirror {
     return this.#terms[index - this.mark.index - 1] ?? null;
   }
 
-  /** The hash of the entry at `index`; null where this log has none. */
+  /** The hash of the entry at `index`; null if the index is outside the log. */
   hashAt(index: Index): number | null {
     return this.#hashes[index - this.mark.index - 1] ?? null;
   }
@@ -57,7 +57,7 @@ export class LogMirror {
   }
 
   /** Copies the contents of `other`. */
-  become(other: LogMirror): void {
+  copyFrom(other: LogMirror): void {
     this.hardState = other.hardState;
     this.mark = other.mark;
     this.#terms = [...other.#terms];
@@ -65,7 +65,7 @@ export class LogMirror {
   }
 
   clear(): void {
-    this.become(new LogMirror());
+    this.copyFrom(new LogMirror());
   }
 
   #put(entries: readonly Entry[]): void {

@@ -3,12 +3,13 @@ import type { Changes } from './cells.ts';
 import { hashData } from './hash-data.ts';
 import { paddingOf } from './model.ts';
 
-/** An entry of the model machine, as JSON in the log. */
+/** A log entry of the model state machine. It is stored as JSON. */
 export interface ModelEntry {
   /** Digest of the state that the entry must be applied to. */
   readonly on: string;
-  /** Whether the entry starts and ends a transaction. Most entries do both. */
+  /** Whether this is the first entry of a transaction. */
   readonly begins: boolean;
+  /** Whether this is the last entry of a transaction. Most transactions have only one entry. */
   readonly ends: boolean;
   /** Whether every node must remember its state after this entry, for verification. */
   readonly holds: boolean;
@@ -37,7 +38,10 @@ export function decodeModelEntry(data: Uint8Array): ModelEntry {
   return entry;
 }
 
-/** Returns the digest of the state after applying an entry, which contains the previous digest. */
+/**
+ * Returns the database digest after the entry `data` is applied. Hashing the entry is enough,
+ * because it contains the previous digest.
+ */
 export function modelDigestOf(data: Uint8Array): string {
   return hashData(data).toString(16).padStart(8, '0');
 }

@@ -15,7 +15,7 @@ const CHECKSUM_DIGITS = 8;
 /** The page number used for the header line. Data pages start at 0. */
 const HEADER = -1;
 
-/** A state between two transactions. */
+/** The contents of the model database at a point where no transaction is partly applied. */
 export interface StoredState {
   readonly index: Index;
   readonly digest: string;
@@ -24,12 +24,12 @@ export interface StoredState {
   readonly damaged: ReadonlyMap<number, string>;
 }
 
-/** A state that was read from a file. */
-export interface FoundState extends StoredState {
+/** The contents of the model database, as decoded from its file. */
+export interface DecodedState extends StoredState {
   readonly cells: Map<string, number>;
 }
 
-/** The page of a cell. */
+/** Returns the number of the page that stores `cell`. */
 export function pageOf(cell: string): number {
   return hashText(cell) % PAGES;
 }
@@ -43,7 +43,7 @@ export function encodeState({ index, digest, cells, damaged }: StoredState): Uin
 }
 
 /** Decodes a file. Returns an empty state if the file is missing or its header is corrupted. */
-export function decodeState(bytes: Uint8Array | null): FoundState {
+export function decodeState(bytes: Uint8Array | null): DecodedState {
   const cells = new Map<string, number>();
   const damaged = new Map<number, string>();
   if (bytes === null) return { index: 0, digest: FIRST_DIGEST, cells, damaged };
@@ -52,7 +52,8 @@ export function decodeState(bytes: Uint8Array | null): FoundState {
   for (let page = 0; page < PAGES; page++) {
     const line = lines[page] ?? '';
     const found = contentOf(line, page) as [string, number][] | null;
-    // Without a header, blank the page so that it does not look valid in the next checkpoint.
+    // If the header is corrupted, discard the page too. Otherwise the next checkpoint would write
+    // it under a new header, and it would look valid again.
     if (header === null) damaged.set(page, '');
     else if (found === null) damaged.set(page, line);
     else for (const [cell, value] of found) cells.set(cell, value);
@@ -72,7 +73,10 @@ function contentOf(line: string, place: number): unknown {
   return isRight ? JSON.parse(text) : null;
 }
 
-/** Includes the page number, because a flipped bit can split a line and shift all later lines. */
+/**
+ * Returns the checksum of one line. It covers the page number too, because a flipped bit can create
+ * a line break, which moves all later lines to the wrong page.
+ */
 function checksumOf(text: string, place: number): string {
   return fold(hashText(text), place).toString(16).padStart(CHECKSUM_DIGITS, '0');
 }

@@ -1,20 +1,20 @@
 /**
- * A database of named numbers as a `Machine`, with the rules of the real one: the leader executes
- * on its newest values and replicates what changed; entries identify their base state; readers see
- * one committed version; a crash leaves the last checkpoint, and the journal replays the rest.
+ * The model state machine: a small database of named numbers that behaves like the SQLite one. The
+ * leader executes commands on its newest values and replicates the changes. Each entry names the
+ * state that it must be applied to. A reader sees one committed version. After a crash, the node
+ * loads the last checkpoint and replays the journal.
  */
 import { decodeText, encodeText } from '../src/base/bytes.ts';
 import { QuorliteError } from '../src/base/errors.ts';
 import type { Settle } from '../src/base/settle.ts';
 import type { Entry, Index } from '../src/raft/entry.ts';
 import type { Finished, SnapshotOutcome } from '../src/replica/machine.ts';
-import { isMultiRequest, type Step } from './asked.ts';
 import { type Changes, VersionedCells } from './cells.ts';
 import {
-  type Answered,
+  type ReadResult,
   DamagedError,
   type MachineKind,
-  type MachineSurroundings,
+  type MachineEnvironment,
   type SimulatedMachine,
   type Steps,
 } from './machine-kind.ts';
@@ -24,15 +24,16 @@ import {
   type ModelEntry,
   modelDigestOf,
 } from './model-entry.ts';
-import { decodeState, encodeState, type FoundState, pageOf } from './model-file.ts';
+import { decodeState, encodeState, type DecodedState, pageOf } from './model-file.ts';
 import { type Cells, type Op, type OpResult, runOp } from './model.ts';
 import { fold, hashText } from './random.ts';
 import { StateFile, writeFile } from './state-file.ts';
+import { isMultiRequest, type Step } from './work-encoding.ts';
 
-/** How many recent digests, and how many states held for verification, are kept. */
+/** The number of recent digests, and of content hashes, that are kept for cluster verification. */
 const REMEMBERED_MAX = 64;
 
-/** A rule that a deliberate bug breaks. */
+/** The correctness rules of the model state machine. A deliberate bug can disable one of them. */
 export type MachineRule =
   | 'parts take effect together'
   | 'a new transaction ends an open one'
@@ -47,8 +48,8 @@ export type MachineRule =
 /** Creates the model state machine kind. `broken` is the rule that a deliberate bug breaks. */
 export function modelKind(broken: MachineRule | null): MachineKind {
   return {
-    open: (around, done) => {
-      done(null, new ModelMachine(around, broken));
+    open: (environment, done) => {
+      done(null, new ModelMachine(environment, broken));
     },
     serialOf: () => null,
     transactionOf: (op) => (isMultiRequest(op) ? emptySteps() : null),
@@ -61,29 +62,30 @@ export function modelKind(broken: MachineRule | null): MachineKind {
 class ModelMachine implements SimulatedMachine {
   onFatal: (error: Error) => void = () => {};
   onDamaged: () => void = () => {};
-  readonly #around: MachineSurroundings;
+  readonly #environment: MachineEnvironment;
   readonly #broken: MachineRule | null;
   readonly #file: StateFile;
   #cells: VersionedCells;
-  #damaged: FoundState['damaged'];
+  #damaged: DecodedState['damaged'];
   #applied: Index;
-  /** Digests of the last entries, the newest last. */
+  /** The database digest after each recently applied entry, oldest first. */
   #digests: { readonly index: Index; readonly digest: string }[];
   /** The most recent state in which no transaction was partly applied. */
   #whole: { readonly index: Index; readonly digest: string };
   /** The changes of a transaction whose last entry has not been applied yet. */
   #parts: Changes | null = null;
-  /** The digest of the newest state, and the number of local entries not yet applied. */
+  /** The digest of the newest state, including uncommitted entries. */
   #newest: string;
+  /** The number of entries that this node has created but not applied yet. */
   #ahead = 0;
   #holdsNext = false;
   readonly #held = new Map<Index, string>();
   #long: Step | null = null;
 
-  constructor(around: MachineSurroundings, broken: MachineRule | null) {
-    this.#around = around;
+  constructor(environment: MachineEnvironment, broken: MachineRule | null) {
+    this.#environment = environment;
     this.#broken = broken;
-    this.#file = new StateFile(around.disk, around.directory);
+    this.#file = new StateFile(environment.disk, environment.directory);
     const found = decodeState(this.#file.read());
     const { index, digest, cells, damaged } = found;
     this.#cells = new VersionedCells(cells);
@@ -103,13 +105,13 @@ class ModelMachine implements SimulatedMachine {
   }
 
   run(op: Op): Uint8Array | null {
-    const { life, draw, setup } = this.#around;
+    const { lifetime, draw, setup } = this.#environment;
     const { executeMs, longPercent } = setup;
     if (hashText(JSON.stringify(op)) % 100 < longPercent) {
       this.#long = { texts: ['COMMIT'], op };
       return null;
     }
-    if (executeMs > 0) life.block(draw.exponential(executeMs));
+    if (executeMs > 0) lifetime.block(draw.exponential(executeMs));
     return this.#execute(op) ?? encodeText('null');
   }
 
@@ -130,7 +132,8 @@ class ModelMachine implements SimulatedMachine {
   }
 
   added(): void {
-    // No index is needed: local entries are applied in the order in which they were created.
+    // Nothing to record. This node applies its own entries in the order in which it created them,
+    // so it does not need their log indexes.
   }
 
   finish(done: (outcome: Finished) => void): void {
@@ -200,7 +203,7 @@ class ModelMachine implements SimulatedMachine {
         done({ ok: false, reason: this.#onDamage().message });
         return;
       }
-      writeFile(this.#around.disk, { path, bytes }, (error) => {
+      writeFile(this.#environment.disk, { path, bytes }, (error) => {
         if (error === null) done({ ok: true, index, bytes: bytes.length });
         else done({ ok: false, reason: error.message });
       });
@@ -208,14 +211,14 @@ class ModelMachine implements SimulatedMachine {
   }
 
   restore(path: string, done: (applied: Index) => void): void {
-    const { disk } = this.#around;
+    const { disk } = this.#environment;
     this.#later(() => {
       let bytes: Uint8Array | null = null;
       this.#file.replace(
         () => (bytes = disk.readAll(path)),
         (error) => {
           if (error === null) {
-            this.#become(decodeState(bytes));
+            this.#load(decodeState(bytes));
             done(this.#applied);
           } else this.onFatal(error);
         },
@@ -227,10 +230,10 @@ class ModelMachine implements SimulatedMachine {
     return Promise.resolve();
   }
 
-  ask(op: Op, settle: Settle<Answered>): void {
+  ask(op: Op, settle: Settle<ReadResult>): void {
     const version = this.#applied;
     const view = this.#cells.view();
-    // Capture this now, because a snapshot may replace the state during the read.
+    // Remember the corrupted pages now, because a snapshot may replace them during the read.
     const damaged = this.#damaged;
     const isSafe =
       this.#keeps('readers see one version') && this.#keeps('readers see committed values');
@@ -322,7 +325,7 @@ class ModelMachine implements SimulatedMachine {
     return data;
   }
 
-  /** Runs a command on the newest values; null when they turn out to be damaged. */
+  /** Runs a command on the newest values. Returns null if it accesses a corrupted page. */
   #execute(op: Op): Uint8Array | null {
     try {
       return encodeText(JSON.stringify(this.#on(this.#cells.newest, op)));
@@ -364,7 +367,7 @@ class ModelMachine implements SimulatedMachine {
     return encodeState({ ...this.#whole, cells, damaged: this.#damaged });
   }
 
-  #become({ index, digest, cells, damaged }: FoundState): void {
+  #load({ index, digest, cells, damaged }: DecodedState): void {
     this.#cells = new VersionedCells(cells);
     this.#damaged = damaged;
     this.#applied = index;
@@ -386,8 +389,8 @@ class ModelMachine implements SimulatedMachine {
 
   /** Runs `run` after a random delay, to simulate a worker thread or disk I/O. */
   #later(run: () => void): void {
-    const { events, life, draw, setup } = this.#around;
-    events.at(life.time + 0.02 + draw.exponential(setup.machineMs), life, run);
+    const { events, lifetime, draw, setup } = this.#environment;
+    events.at(lifetime.time + 0.02 + draw.exponential(setup.machineMs), lifetime, run);
   }
 }
 

@@ -1,7 +1,7 @@
 /**
  * The reference model for client operations: a tiny database with registers, lists, a set of unique
- * numbers and a bank, all kept as numbers in named cells. The model machine runs operations on its
- * cells; the checkers run the same operations, in the order of the log, on cells of their own.
+ * numbers and bank accounts. All data is stored as named numbers, called cells. The model state
+ * machine executes operations with this code, and the checkers use it to replay the committed log.
  */
 import { fold } from './random.ts';
 
@@ -26,14 +26,18 @@ export type Op =
 /** The result of an operation: a value, a list, or whether it took effect. */
 export type OpResult = number | boolean | null | readonly number[];
 
-/** The number of bank accounts, and the initial balance of each. */
+/** The number of bank accounts. */
 export const ACCOUNTS = 5;
+/** The initial balance of each account. */
 export const BALANCE_AT_START = 100;
 
-/** Padding sizes for inserts: none, several sectors, several pages, or more than a segment. */
+/** Padding sizes for inserts. They range from nothing to more than a small journal segment. */
 const PADDING_BYTES = [0, 0, 0, 0, 700, 2500, 5000, 12_000];
 
-/** Returns the padding for an inserted value. Varied sizes produce varied torn writes. */
+/**
+ * Returns how many bytes of padding to store with an inserted value. The size varies, so that power
+ * losses interrupt writes of many different lengths.
+ */
 export function paddingOf(value: number): number {
   return PADDING_BYTES[fold(7, value) % PADDING_BYTES.length] ?? 0;
 }
@@ -49,7 +53,7 @@ export interface Cells {
   set(cell: string, value: number): void;
 }
 
-/** Runs `op` on `cells`; deterministic. */
+/** Runs `op` on `cells` and returns its result. The result is deterministic. */
 export function runOp(cells: Cells, op: Op): OpResult {
   switch (op.kind) {
     case 'write':
@@ -66,7 +70,7 @@ export function runOp(cells: Cells, op: Op): OpResult {
       return true;
     }
     case 'insert': {
-      // Count inserts, so that I11 can detect a command that was executed twice.
+      // Count inserts, so that the exactly-once check (I11) can detect a repeated execution.
       const times = cells.get(`i/${op.value}`) ?? 0;
       if (times === 0) cells.set('ids', (cells.get('ids') ?? 0) + 1);
       cells.set(`i/${op.value}`, times + 1);
@@ -101,7 +105,7 @@ export function runOp(cells: Cells, op: Op): OpResult {
 export class Model {
   readonly #cells = new Map<string, number>();
 
-  /** Runs `op`. */
+  /** Applies `op` to the reference state and returns the expected result. */
   run(op: Op): OpResult {
     return runOp(this.#cells, op);
   }

@@ -22,7 +22,8 @@ export function findMutation(mutation: Mutation, seedsMax: number = mutation.see
     const protocol = mutation.setup?.chain === undefined ? 'raft' : 'chain';
     const plan = drawPlan(seed, { protocol, ...(nodes === undefined ? {} : { nodes }) });
     const setup = { ...plan.setup, ...mutation.setup };
-    // Drop faults after healing: they would fail the stability check even without the bug.
+    // Drop faults scheduled after the fault injection phase. The leader must be stable by then, so
+    // they would fail the simulation even without the bug.
     const faults = [...plan.faults, ...(mutation.faults ?? [])]
       .filter(({ at }) => at < setup.safetyMs)
       .toSorted((l, r) => l.at - r.at);
@@ -46,7 +47,7 @@ export function proveMutations(name: string | null): boolean {
   for (const mutation of chosen) {
     const { found, by } = findMutation(mutation);
     if (found === null) escaped++;
-    const verdict = found === null ? `ESCAPED ${mutation.seeds} seeds` : `seed ${found}, ${by}`;
+    const verdict = found === null ? `MISSED by ${mutation.seeds} seeds` : `seed ${found}, ${by}`;
     console.log(`${mutation.name.padEnd(30)} ${verdict.padEnd(22)} ${mutation.what}`);
   }
   console.log(`${chosen.length - escaped} of ${chosen.length} deliberate bugs found`);

@@ -23,7 +23,7 @@ import { ruleMutations } from './mutations/rules.ts';
 import { stateMutations } from './mutations/state.ts';
 import { storageMutations } from './mutations/storage.ts';
 import type { Fault, Setup } from './plan.ts';
-import type { Found } from './watch.ts';
+import type { RecoveredState } from './watch.ts';
 
 /** The node that a mutation is applied to. */
 export interface MutatedNode {
@@ -42,17 +42,20 @@ export interface Mutation {
   readonly setup?: Partial<Setup>;
   /** Additional faults that are needed to trigger the bug. */
   readonly faults?: readonly Fault[];
-  /** The rule that the model machine breaks. */
+  /** The correctness rule to disable in the model state machine. */
   readonly breaks?: MachineRule;
-  /** Patches the page versions. Requires a setup with the SQLite state machine. */
+  /** Patches the multi-version page store. Requires a setup with the SQLite state machine. */
   pages?(versions: PageVersions): void;
   /** Invariants to skip, to show that the others also detect the bug. */
   readonly skipped?: readonly string[];
-  /** Patches the machine's disk, once per run. */
+  /** Patches the node's disk each time a process starts. */
   machineDisk?(disk: MachineDisk, mutated: MutatedNode): void;
   disk?(disk: Disk, mutated: MutatedNode): Disk;
-  /** Alters the recovered state for the core, after the invariants have seen the original. */
-  restored?(found: Found | null, mutated: MutatedNode): Found | null;
+  /**
+   * Alters the state that a restarted node recovered from disk. The invariants check the original
+   * state, and Raft receives the altered one.
+   */
+  restored?(found: RecoveredState | null, mutated: MutatedNode): RecoveredState | null;
   journal?(journal: NodeJournal, mutated: MutatedNode): NodeJournal;
   machine?(machine: Machine, mutated: MutatedNode): Machine;
   core?(raft: Raft, mutated: MutatedNode): void;

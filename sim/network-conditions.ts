@@ -1,7 +1,8 @@
-/** The current delays and faults of the network. `Nemesis` changes them. */
+/** The current delays and faults of the network. `FaultInjector` changes them. */
 export class NetworkConditions {
-  /** The minimum delay and the mean additional delay of a packet, in milliseconds. */
+  /** The minimum delay of a packet. */
   delayMsMin = 0.2;
+  /** The mean of the random delay that is added to the minimum. */
   delayMsMean = 0.5;
   /** The percentages of packets that are lost, duplicated and reordered. */
   lossPercent = 0;

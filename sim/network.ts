@@ -7,16 +7,17 @@ import type { Address, NodeId } from '../src/base/ids.ts';
 import { channelOf } from '../src/peer/codec.ts';
 import type { Hello, Packet, Transport, TransportEvents } from '../src/peer/transport.ts';
 import type { Events } from './events.ts';
-import type { Life } from './life.ts';
+import type { Lifetime } from './lifetime.ts';
 import type { NetworkConditions } from './network-conditions.ts';
-import { type Chance, type Draw, STREAM, toBelow, toExponential } from './random.ts';
-import { isOfCore, throughCodec } from './wire.ts';
+import { type Randomness, type Draw, STREAM, toBelow, toExponential } from './random.ts';
+import { isConsensusPacket, throughCodec } from './wire.ts';
 
 /** A connection is closed after this long without traffic (as in `peer/limits.ts`). */
 const SILENCE_MS = 5000;
 
-/** The initial and maximum delay between connection attempts. */
+/** The initial delay between connection attempts. */
 const BACKOFF_MS_MIN = 20;
+/** The maximum delay between connection attempts. */
 const BACKOFF_MS_MAX = 1000;
 const REFUSED_BACKOFF_MS = 1000;
 
@@ -31,9 +32,9 @@ const CODEC_ONE_IN = 8;
 
 /** Callbacks through which the simulator observes network traffic. */
 export interface NetworkObserver {
-  onSent(from: Life, to: NodeId, packet: Packet): void;
-  onDelivered(to: Life, from: NodeId, packet: Packet): void;
-  onLink(what: 'connected' | 'disconnected' | 'refused', from: Life, to: NodeId): void;
+  onSent(from: Lifetime, to: NodeId, packet: Packet): void;
+  onDelivered(to: Lifetime, from: NodeId, packet: Packet): void;
+  onLink(what: 'connected' | 'disconnected' | 'refused', from: Lifetime, to: NodeId): void;
 }
 
 /** One end of a connection, as its process sees it. */
@@ -48,7 +49,7 @@ interface End {
 interface Connection {
   readonly dialler: End;
   readonly acceptor: End;
-  /** The connecting side timed out during the handshake. */
+  /** True if the connecting side timed out during the handshake. */
   givenUp: boolean;
 }
 
@@ -57,27 +58,27 @@ export class Network {
   readonly events: Events;
   readonly conditions: NetworkConditions;
   readonly observer: NetworkObserver;
-  readonly #chance: Chance;
+  readonly #randomness: Randomness;
   readonly #listening = new Map<Address, SimulatedTransport>();
   readonly #counts = new Map<number, number>();
 
   constructor(options: {
     readonly events: Events;
-    readonly chance: Chance;
+    readonly randomness: Randomness;
     readonly conditions: NetworkConditions;
     readonly observer: NetworkObserver;
   }) {
     this.events = options.events;
-    this.#chance = options.chance;
+    this.#randomness = options.randomness;
     this.conditions = options.conditions;
     this.observer = options.observer;
   }
 
   /** Creates the transport of a newly started process. */
-  attach(life: Life, hello: Hello): SimulatedTransport {
-    return new SimulatedTransport(this, life, {
+  attach(lifetime: Lifetime, hello: Hello): SimulatedTransport {
+    return new SimulatedTransport(this, lifetime, {
       hello,
-      draw: this.#chance.stream(STREAM.connection, life.serial),
+      draw: this.#randomness.stream(STREAM.connection, lifetime.serial),
     });
   }
 
@@ -88,12 +89,12 @@ export class Network {
   /** Returns the running transport that listens on `address`, or null. */
   at(address: Address): SimulatedTransport | null {
     const transport = this.#listening.get(address);
-    return transport !== undefined && transport.life.alive ? transport : null;
+    return transport !== undefined && transport.lifetime.alive ? transport : null;
   }
 
   /** Returns the listening transports of all running processes. */
   transports(): SimulatedTransport[] {
-    return [...this.#listening.values()].filter(({ life }) => life.alive);
+    return [...this.#listening.values()].filter(({ lifetime }) => lifetime.alive);
   }
 
   /** Returns the random source for the next packet from `from` to `to`. */
@@ -101,20 +102,20 @@ export class Network {
     const pair = from * 64 + to;
     const count = (this.#counts.get(pair) ?? 0) + 1;
     this.#counts.set(pair, count);
-    return (aspect) => this.#chance.roll(STREAM.link, pair * 8 + aspect, count);
+    return (aspect) => this.#randomness.roll(STREAM.link, pair * 8 + aspect, count);
   }
 
   /** Closes a dead process's connections. If its machine died too, peers are not notified. */
-  onLifeEnd(life: Life, withMachine: boolean): void {
+  onProcessEnd(lifetime: Lifetime, withMachine: boolean): void {
     for (const transport of this.#listening.values()) {
-      if (transport.life === life) transport.abandon(withMachine);
+      if (transport.lifetime === lifetime) transport.abandon(withMachine);
     }
   }
 
-  /** Ends the connections between two machines, as a reset does. */
+  /** Closes the connections between nodes `a` and `b`, like a TCP reset. */
   reset(a: number, b: number): void {
     for (const transport of this.transports()) {
-      if (transport.life.node === a) transport.resetTo(b);
+      if (transport.lifetime.node === a) transport.resetTo(b);
     }
   }
 
@@ -129,7 +130,7 @@ export class Network {
 
 /** The transport of one simulated process. The real implementation is in `src/peer/tcp.ts`. */
 export class SimulatedTransport implements Transport {
-  readonly life: Life;
+  readonly lifetime: Lifetime;
   readonly #network: Network;
   readonly #draw: Draw;
   #hello: Hello;
@@ -141,11 +142,11 @@ export class SimulatedTransport implements Transport {
 
   constructor(
     network: Network,
-    life: Life,
+    lifetime: Lifetime,
     options: { readonly hello: Hello; readonly draw: Draw },
   ) {
     this.#network = network;
-    this.life = life;
+    this.lifetime = lifetime;
     this.#hello = options.hello;
     this.#draw = options.draw;
   }
@@ -180,9 +181,9 @@ export class SimulatedTransport implements Transport {
     if (!this.#peers.has(to)) return false;
     this.#outbox.push({ to, packet });
     if (!this.#flushSoon) {
-      // Flush automatically, for callers that send outside the driver's turn.
+      // Schedule a flush, because not every sender calls `flush` itself.
       this.#flushSoon = true;
-      this.#network.events.at(this.life.time + FLUSH_MS, this.life, () => {
+      this.#network.events.at(this.lifetime.time + FLUSH_MS, this.lifetime, () => {
         this.#flushSoon = false;
         this.flush();
       });
@@ -197,8 +198,8 @@ export class SimulatedTransport implements Transport {
     for (const { to, packet } of outbox) {
       const peer = this.#peers.get(to);
       if (peer === undefined) continue;
-      this.#network.observer.onSent(this.life, to, packet);
-      this.#ship(peer.connection, to, packet);
+      this.#network.observer.onSent(this.lifetime, to, packet);
+      this.#transmit(peer.connection, to, packet);
     }
   }
 
@@ -221,15 +222,18 @@ export class SimulatedTransport implements Transport {
     return Promise.resolve();
   }
 
-  /** Drops all connections after a crash. Peers notice promptly, or by timeout if `silently`. */
+  /**
+   * Drops all connections when the process ends. If `silently` is true, peers are not notified and
+   * find out only when the connection times out.
+   */
   abandon(silently: boolean): void {
     for (const { connection } of this.#peers.values()) {
       const other = this.#otherEnd(connection);
       this.#ownEnd(connection).open = false;
-      const { life } = other.transport;
-      const cut = this.#network.conditions.isCut(this.life.node, life.node);
+      const { lifetime } = other.transport;
+      const cut = this.#network.conditions.isCut(this.lifetime.node, lifetime.node);
       const after = silently || cut ? SILENCE_MS : 0.2 + this.#draw.exponential(0.5);
-      this.#network.events.at(this.#network.events.now + after, life, () => {
+      this.#network.events.at(this.#network.events.now + after, lifetime, () => {
         other.transport.onEnded(connection);
       });
     }
@@ -238,7 +242,7 @@ export class SimulatedTransport implements Transport {
 
   resetTo(node: number): void {
     for (const { connection } of this.#peers.values()) {
-      if (this.#otherEnd(connection).transport.life.node === node) this.#closeBoth(connection);
+      if (this.#otherEnd(connection).transport.lifetime.node === node) this.#closeBoth(connection);
     }
   }
 
@@ -250,14 +254,14 @@ export class SimulatedTransport implements Transport {
     for (const [id, known] of this.#peers) {
       if (known.connection !== connection) continue;
       this.#peers.delete(id);
-      this.#network.observer.onLink('disconnected', this.life, id);
+      this.#network.observer.onLink('disconnected', this.lifetime, id);
       this.#events?.onDisconnected(id);
       this.#dialLater(known.hello.peerAddress, BACKOFF_MS_MIN);
     }
   }
 
   /** Returns the reason for rejecting a peer's handshake, or null to accept it. */
-  judge(peer: Hello): string | null {
+  checkHandshake(peer: Hello): string | null {
     if (peer.id === this.#hello.id) return `both nodes have the id ${peer.id}`;
     return this.#events === null ? 'not listening' : this.#events.admit(peer);
   }
@@ -273,23 +277,23 @@ export class SimulatedTransport implements Transport {
     }
     this.#ownEnd(connection).open = true;
     this.#peers.set(hello.id, { connection, hello });
-    this.#network.observer.onLink('connected', this.life, hello.id);
+    this.#network.observer.onLink('connected', this.lifetime, hello.id);
     this.#events?.onConnected(hello);
   }
 
   onRefused(address: Address, reason: string): void {
-    this.#network.observer.onLink('refused', this.life, address);
+    this.#network.observer.onLink('refused', this.lifetime, address);
     this.#events?.onRefused(address, reason);
   }
 
-  #ship(connection: Connection, to: NodeId, packet: Packet): void {
+  #transmit(connection: Connection, to: NodeId, packet: Packet): void {
     const { conditions } = this.#network;
     const end = this.#otherEnd(connection);
     const receiver = end.transport;
-    const from = this.life.node;
-    const roll = this.#network.nextRoll(from, receiver.life.node);
-    const departs = this.life.time;
-    const mayRepeat = isOfCore(packet);
+    const from = this.lifetime.node;
+    const roll = this.#network.nextRoll(from, receiver.lifetime.node);
+    const departs = this.lifetime.time;
+    const mayRepeat = isConsensusPacket(packet);
     const isLost = conditions.lossPercent > 0 && toBelow(roll(0), 100) < conditions.lossPercent;
     if (isLost && mayRepeat) return;
     const delay =
@@ -297,8 +301,8 @@ export class SimulatedTransport implements Transport {
       (isLost ? RETRANSMISSION_MS : 0) +
       conditions.delayMsMin +
       toExponential(roll(1), conditions.delayMsMean) +
-      conditions.extraMs(from, receiver.life.node);
-    let arrives = Math.max(departs + delay, conditions.clogUntil(from, receiver.life.node));
+      conditions.extraMs(from, receiver.lifetime.node);
+    let arrives = Math.max(departs + delay, conditions.clogUntil(from, receiver.lifetime.node));
     const channel = channelOf(packet);
     if (mayRepeat && toBelow(roll(2), 100) < conditions.reorderPercent) {
       arrives += toBelow(roll(3), conditions.reorderMsMax * 16) / 16;
@@ -317,62 +321,62 @@ export class SimulatedTransport implements Transport {
 
   #deliver(
     end: End,
-    parcel: { readonly packet: Packet; readonly departs: number; readonly arrives: number },
+    delivery: { readonly packet: Packet; readonly departs: number; readonly arrives: number },
   ): void {
     const { transport } = end;
     const { events, conditions, observer } = this.#network;
     const from = this.#hello.id;
-    events.at(parcel.arrives, transport.life, () => {
-      if (!end.open || this.life.diedAt < parcel.departs) return;
-      if (conditions.isCut(this.life.node, transport.life.node)) {
+    events.at(delivery.arrives, transport.lifetime, () => {
+      if (!end.open || this.lifetime.endedAt < delivery.departs) return;
+      if (conditions.isCut(this.lifetime.node, transport.lifetime.node)) {
         // Retransmit until the connection closes. Only consensus messages may be dropped.
         const arrives = events.now + RETRANSMISSION_MS;
-        if (!isOfCore(parcel.packet)) this.#deliver(end, { ...parcel, arrives });
+        if (!isConsensusPacket(delivery.packet)) this.#deliver(end, { ...delivery, arrives });
         return;
       }
-      observer.onDelivered(transport.life, from, parcel.packet);
-      transport.#events?.onPacket(from, parcel.packet);
+      observer.onDelivered(transport.lifetime, from, delivery.packet);
+      transport.#events?.onPacket(from, delivery.packet);
     });
   }
 
   #dialLater(address: Address, waitMs: number): void {
-    const wish = this.#wanted.get(address);
-    if (wish === undefined || wish.dialling) return;
-    wish.dialling = true;
+    const attempts = this.#wanted.get(address);
+    if (attempts === undefined || attempts.dialling) return;
+    attempts.dialling = true;
     const wait = waitMs * (0.5 + this.#draw.below(1000) / 1000) + 0.5 + this.#draw.exponential(0.5);
-    this.#network.events.at(this.life.time + wait, this.life, () => {
-      wish.dialling = false;
-      if (this.#wanted.get(address) === wish) this.#dial(address, wish);
+    this.#network.events.at(this.lifetime.time + wait, this.lifetime, () => {
+      attempts.dialling = false;
+      if (this.#wanted.get(address) === attempts) this.#dial(address, attempts);
     });
   }
 
-  #dial(address: Address, wish: { attempt: number }): void {
+  #dial(address: Address, attempts: { attempt: number }): void {
     const other = this.#network.at(address);
     const { conditions, events } = this.#network;
-    const here = this.life.node;
-    const there = other?.life.node ?? -1;
+    const here = this.lifetime.node;
+    const there = other?.lifetime.node ?? -1;
     if (other !== null && this.#isConnectedTo(other)) return;
     if (other === null || conditions.isCut(here, there) || conditions.isCut(there, here)) {
-      wish.attempt++;
-      this.#dialLater(address, Math.min(BACKOFF_MS_MAX, BACKOFF_MS_MIN * 2 ** wish.attempt));
+      attempts.attempt++;
+      this.#dialLater(address, Math.min(BACKOFF_MS_MAX, BACKOFF_MS_MIN * 2 ** attempts.attempt));
       return;
     }
-    const reason = other.judge(this.#hello);
+    const reason = other.checkHandshake(this.#hello);
     if (reason !== null) {
       this.onRefused(address, reason);
       this.#dialLater(address, REFUSED_BACKOFF_MS);
       return;
     }
-    const objection = this.judge(other.hello);
-    if (objection !== null) {
+    const ownReason = this.checkHandshake(other.hello);
+    if (ownReason !== null) {
       const own = this.#hello.peerAddress;
-      events.at(events.now + 1, other.life, () => {
-        other.onRefused(own, objection);
+      events.at(events.now + 1, other.lifetime, () => {
+        other.onRefused(own, ownReason);
       });
       this.#dialLater(address, REFUSED_BACKOFF_MS);
       return;
     }
-    wish.attempt = 0;
+    attempts.attempt = 0;
     const connection: Connection = {
       dialler: newEnd(this),
       acceptor: newEnd(other),
@@ -381,17 +385,20 @@ export class SimulatedTransport implements Transport {
     this.#open(connection, other);
   }
 
-  /** Opens the accepting side first. Its packets arrive after the connecting side is ready. */
+  /**
+   * Opens both ends of a connection, the accepting end first. Packets from the accepting end are
+   * delayed until the connecting end is open too.
+   */
   #open(connection: Connection, other: SimulatedTransport): void {
     const { events } = this.#network;
     const { hello } = this;
     const at = events.now + 0.3 + this.#draw.exponential(0.5);
     connection.dialler.lastArrival.control = at;
     connection.dialler.lastArrival.bulk = at;
-    events.at(events.now, other.life, () => {
+    events.at(events.now, other.lifetime, () => {
       if (!connection.givenUp) other.onOpened(connection, hello);
     });
-    events.at(at, this.life, () => {
+    events.at(at, this.lifetime, () => {
       if (connection.acceptor.open) this.onOpened(connection, other.hello);
       else {
         connection.givenUp = true;
@@ -408,7 +415,7 @@ export class SimulatedTransport implements Transport {
   #closeBoth(connection: Connection): void {
     const { events } = this.#network;
     for (const end of [connection.dialler, connection.acceptor]) {
-      events.at(events.now + this.#draw.exponential(0.5), end.transport.life, () => {
+      events.at(events.now + this.#draw.exponential(0.5), end.transport.lifetime, () => {
         end.transport.onEnded(connection);
       });
     }

@@ -9,20 +9,20 @@ import type { Counter } from './counters.ts';
 import { MachineDisk } from './disk.ts';
 import type { Events } from './events.ts';
 import type { SimulatedGroup } from './group.ts';
-import { Life } from './life.ts';
+import { Lifetime } from './lifetime.ts';
 import type { MachineKind, SimulatedMachine } from './machine-kind.ts';
 import type { Mutation } from './mutations.ts';
 import type { Network } from './network.ts';
 import { Participant } from './participant.ts';
 import type { Setup } from './plan.ts';
 import { NodeProcess } from './process.ts';
-import { type Chance, STREAM } from './random.ts';
+import { type Randomness, STREAM } from './random.ts';
 import type { WatchedNode } from './watch.ts';
 
-/** What all nodes of a run share. */
-export interface Surroundings {
+/** The parts of the simulation that all nodes share. */
+export interface Environment {
   readonly events: Events;
-  readonly chance: Chance;
+  readonly randomness: Randomness;
   readonly network: Network;
   readonly setup: Setup;
   readonly kind: MachineKind;
@@ -34,7 +34,7 @@ export interface Surroundings {
 }
 
 /** The error with which a process exited. */
-export interface Ending {
+export interface Exit {
   readonly code: string;
   readonly message: string;
   /** Whether the process failed during startup. */
@@ -51,47 +51,52 @@ export class SimulatedNode {
   /** The node's state for each group. */
   readonly participants: readonly Participant[];
   readonly role: Role;
-  /** The addresses to join, and the number of nodes needed to bootstrap the cluster. */
+  /** The peer addresses that the node contacts to join the cluster. */
   readonly join: readonly Address[];
+  /**
+   * The number of nodes needed to bootstrap the cluster; 0 if the node does not wait for others.
+   */
   readonly expect: number;
-  /** The node was removed or has failed permanently, and is not restarted. */
+  /** True if the node was removed or has failed permanently. It is then not restarted. */
   retired = false;
-  /** The node's disk was wiped since it was last a member. */
+  /** True once the node's disk has been wiped. */
   wiped = false;
-  /** Called when the process has started, and when it exits with an error. */
+  /** Called when the process has started. */
   onUp: () => void = () => {};
-  onEnding: (ending: Ending) => void = () => {};
-  readonly #around: Surroundings;
+  /** Called when the process exits with an error. */
+  onExit: (exit: Exit) => void = () => {};
+  readonly #environment: Environment;
   readonly #main: Participant;
-  #life: Life | null = null;
+  #lifetime: Lifetime | null = null;
   #process: NodeProcess | null = null;
   #isUp = false;
-  #lives = 0;
+  #starts = 0;
 
   constructor(
-    around: Surroundings,
+    environment: Environment,
     options: {
       readonly number: number;
       readonly join: readonly Address[];
       readonly expect: number;
     },
   ) {
-    const { events, chance, setup, groups } = around;
+    const { events, randomness, setup, groups } = environment;
     const { number } = options;
-    this.#around = around;
+    this.#environment = environment;
     this.number = number;
     this.id = `n${number + 1}`;
     this.address = addressOf(number);
     const hasWitness = setup.witness === true && setup.groups === 2 && setup.nodes >= 3;
-    // The witness is the node whose disk may be corrupted, because it stores no data.
+    // Faults corrupt only the disk of the last initial node. Make that node the witness, so that
+    // all nodes with data keep an intact copy.
     this.role = hasWitness && number === setup.nodes - 1 ? 'witness' : 'voter';
     this.join = options.join;
     this.expect = options.expect;
-    this.clock = new MachineClock(chance.roll(STREAM.node, number, 1) / 4096);
+    this.clock = new MachineClock(randomness.roll(STREAM.node, number, 1) / 4096);
     this.disk = new MachineDisk({
       events,
-      timing: chance.stream(STREAM.diskTime, number),
-      faultRandom: chance.stream(STREAM.diskCrash, number),
+      timing: randomness.stream(STREAM.diskTime, number),
+      faultRandom: randomness.stream(STREAM.diskCrash, number),
     });
     this.disk.condition.syncMs = setup.syncMs;
     this.participants = groups.map((group) => new Participant(this, group));
@@ -99,8 +104,8 @@ export class SimulatedNode {
     this.#main = this.participants[0] as Participant;
   }
 
-  get life(): Life | null {
-    return this.#life;
+  get lifetime(): Lifetime | null {
+    return this.#lifetime;
   }
 
   get calls(): Calls | null {
@@ -135,28 +140,32 @@ export class SimulatedNode {
     for (const { watched } of this.participants) watched.tainted = true;
   }
 
-  /** Starts the process. Later calls `onUp` or `onEnding`, unless the process is killed first. */
+  /** Starts the process. Later calls `onUp` or `onExit`, unless the process is killed first. */
   start(): void {
-    const life = new Life(this.#around.events, this.number, this.number * 4096 + this.#lives++);
-    this.#life = life;
+    const lifetime = new Lifetime(
+      this.#environment.events,
+      this.number,
+      this.number * 4096 + this.#starts++,
+    );
+    this.#lifetime = lifetime;
     this.#isUp = false;
-    for (const participant of this.participants) participant.begin(life);
+    for (const participant of this.participants) participant.begin(lifetime);
     const events = {
       onUp: (): void => {
         this.#isUp = true;
-        this.#around.trace(this.number, 'up', '');
+        this.#environment.trace(this.number, 'up', '');
         this.onUp();
       },
-      onEnding: (error: Error): void => {
-        this.#onEnding(life, error);
+      onExit: (error: Error): void => {
+        this.#onExit(lifetime, error);
       },
     };
     try {
-      const process = new NodeProcess(this, life, { around: this.#around, events });
-      if (life.alive) this.#process = process;
+      const process = new NodeProcess(this, lifetime, { environment: this.#environment, events });
+      if (lifetime.alive) this.#process = process;
     } catch (error) {
       if (!(error instanceof QuorliteError)) throw error;
-      this.#onEnding(life, error);
+      this.#onExit(lifetime, error);
     }
   }
 
@@ -164,18 +173,18 @@ export class SimulatedNode {
    * Kills the process. If `how` is 'machine', also cuts the power, which may lose unsynced writes.
    */
   crash(how: 'process' | 'machine'): void {
-    const { events, network } = this.#around;
-    if (this.#life !== null) {
-      this.#life.end();
-      network.onLifeEnd(this.#life, how === 'machine');
-      this.#life = null;
+    const { events, network } = this.#environment;
+    if (this.#lifetime !== null) {
+      this.#lifetime.end();
+      network.onProcessEnd(this.#lifetime, how === 'machine');
+      this.#lifetime = null;
       this.#process = null;
     }
     for (const participant of this.participants) participant.end();
     if (how === 'process') this.disk.onProcessEnd(events.now);
     else {
       const { style, dirtyFiles } = this.disk.onPowerLoss(events.now);
-      this.#around.trace(this.number, 'lo', `${style}, ${dirtyFiles} files`);
+      this.#environment.trace(this.number, 'lo', `${style}, ${dirtyFiles} files`);
     }
   }
 
@@ -186,14 +195,14 @@ export class SimulatedNode {
     for (const participant of this.participants) participant.wipe();
   }
 
-  #onEnding(life: Life, error: Error): void {
-    if (!life.alive) return;
+  #onExit(lifetime: Lifetime, error: Error): void {
+    if (!lifetime.alive) return;
     if (!(error instanceof QuorliteError)) throw error;
     const { code, message } = error;
     const isStart = !this.#isUp;
-    this.#around.trace(this.number, isStart ? 'no' : 'ko', `${code}: ${message}`);
+    this.#environment.trace(this.number, isStart ? 'no' : 'ko', `${code}: ${message}`);
     this.crash('process');
-    this.onEnding({ code, message, isStart });
+    this.onExit({ code, message, isStart });
   }
 }
 

@@ -19,17 +19,17 @@ export interface SimOptions {
 
 /** The help text. */
 export const USAGE = `npm run sim -- [options]
-  --seconds N     run random simulations for this many seconds (60)
-  --from N        first seed (default: from the current time)
+  --seconds N     run random simulations for this many seconds (default: 60)
+  --from N        first seed (default: derived from the current time)
   --seed N        run one seed twice and compare the traces
   --nodes N       number of initial nodes (default: random)
-  --machine M     state machine: model or sqlite (model)
-  --protocol P    raft or chain; chain adds a second group that uses chain replication (raft)
-  --shrink        minimize a failing plan
-  --replay FILE   run a saved plan
+  --machine M     state machine: model or sqlite (default: model)
+  --protocol P    raft (default), or chain to add a second group that uses chain replication
+  --shrink        reduce a failing plan to as few faults as possible
+  --replay FILE   run a plan (cluster setup and faults) that was saved as JSON
   --mutation M    inject one deliberate bug
   --mutations     check that the simulator detects every deliberate bug
-  --workers N     number of worker processes (2)
+  --workers N     number of worker processes (default: 2)
   --nightly       fail if any coverage counter stays at zero
   --verbose       print every event`;
 

@@ -1,19 +1,19 @@
 import type { Index } from '../src/raft/entry.ts';
+import type { GlobalLog } from './global-log.ts';
 import { DamagedError, type SimulatedMachine } from './machine-kind.ts';
 import { Model, type Op, sameResult } from './model.ts';
-import type { Truth } from './truth.ts';
 
 /** Computes the expected state from the committed log, for comparison with state machines. */
 export class Oracle {
-  readonly #truth: Truth;
-  readonly #questions: readonly Op[];
+  readonly #globalLog: GlobalLog;
+  readonly #queries: readonly Op[];
   #model = new Model();
   #at: Index = 0;
 
-  /** `keys` is how many keys clients use. */
-  constructor(truth: Truth, keys: number) {
-    this.#truth = truth;
-    this.#questions = [
+  /** `keys` is the number of distinct keys that the clients use. */
+  constructor(globalLog: GlobalLog, keys: number) {
+    this.#globalLog = globalLog;
+    this.#queries = [
       ...Array.from({ length: keys }, (_, key): Op[] => [
         { kind: 'read', key: `k${key}` },
         { kind: 'list', key: `k${key}` },
@@ -23,16 +23,19 @@ export class Oracle {
     ];
   }
 
-  /** Describes the first wrong answer of `machine`; null if none, or if it detects corruption. */
+  /**
+   * Queries `machine` and describes the first result that differs from the expected state. Returns
+   * null if all results match, or if the state machine reports corruption.
+   */
   faultOf(machine: SimulatedMachine): string | null {
     const model = this.#modelAt(machine.applied);
     try {
-      for (const question of this.#questions) {
-        const expected = model.run(question);
-        const said = machine.answer(question);
-        if (sameResult(expected, said)) continue;
-        const asked = JSON.stringify(question);
-        return `${asked} returns ${JSON.stringify(said)} instead of ${JSON.stringify(expected)}`;
+      for (const query of this.#queries) {
+        const expected = model.run(query);
+        const actual = machine.answer(query);
+        if (sameResult(expected, actual)) continue;
+        const text = JSON.stringify(query);
+        return `${text} returns ${JSON.stringify(actual)} instead of ${JSON.stringify(expected)}`;
       }
     } catch (error) {
       if (!(error instanceof DamagedError)) throw error;
@@ -46,7 +49,7 @@ export class Oracle {
       this.#at = 0;
     }
     while (this.#at < index) {
-      for (const { op } of this.#truth.executedAt(++this.#at)) this.#model.run(op);
+      for (const { op } of this.#globalLog.executedAt(++this.#at)) this.#model.run(op);
     }
     return this.#model;
   }

@@ -3,7 +3,7 @@ import { isWitness } from '../src/host/node-ports.ts';
 import type { Replica } from '../src/replica/replica.ts';
 import type { ClientPort } from './client-port.ts';
 import type { SimulatedGroup } from './group.ts';
-import type { Life } from './life.ts';
+import type { Lifetime } from './lifetime.ts';
 import type { SimulatedMachine } from './machine-kind.ts';
 import { LogMirror } from './mirror.ts';
 import type { SimulatedNode } from './node.ts';
@@ -16,7 +16,7 @@ export class Participant {
   /** The state that the invariants track. It survives process restarts. */
   readonly watched: WatchedNode;
   machine: SimulatedMachine | null = null;
-  /** Null until the process has joined the group. */
+  /** The node's replica of the group. Null until the process has joined, and while unloaded. */
   replica: Replica | null = null;
   /** The client interface; null while the node cannot serve the group. */
   client: ClientPort | null = null;
@@ -29,17 +29,17 @@ export class Participant {
     this.watched = {
       number: node.number,
       id: node.id,
-      handed: new LogMirror(),
+      submitted: new LogMirror(),
       durable: new LogMirror(),
       pending: [],
       core: null,
       applied: 0,
-      life: 0,
+      lifetime: 0,
       tainted: false,
       hasCorruptPage: false,
       damaged: false,
       replaced: 0,
-      owed: 0,
+      pendingRequests: 0,
     };
   }
 
@@ -56,11 +56,11 @@ export class Participant {
     return this.node.number;
   }
 
-  get life(): Life | null {
-    return this.node.life;
+  get lifetime(): Lifetime | null {
+    return this.node.lifetime;
   }
 
-  /** Whether this node believes that its lease holds. */
+  /** Whether this node currently considers its read lease valid. */
   holdsLease(): boolean {
     const now = this.node.now();
     if (this.replica === null || now === null) return false;
@@ -69,8 +69,8 @@ export class Participant {
   }
 
   /** Called when a new process starts. */
-  begin(life: Life): void {
-    this.watched.life = life.serial;
+  begin(lifetime: Lifetime): void {
+    this.watched.lifetime = lifetime.serial;
     this.watched.damaged = false;
   }
 
@@ -92,8 +92,8 @@ export class Participant {
 
   /** Called when the disk is replaced with an empty one. */
   wipe(): void {
-    const { handed, durable, pending } = this.watched;
-    handed.clear();
+    const { submitted, durable, pending } = this.watched;
+    submitted.clear();
     durable.clear();
     pending.length = 0;
     this.watched.applied = 0;

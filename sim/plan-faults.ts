@@ -1,16 +1,22 @@
 import type { Crash, Fault, PartitionStyle, Setup, Target } from './plan.ts';
-import { type Chance, type Draw, STREAM } from './random.ts';
+import { type Randomness, type Draw, STREAM } from './random.ts';
 
 /** How faults of one kind are randomly generated. */
 interface Kind {
-  /** The percentage of seeds that enable this kind (swarm testing: enabling all hides bugs). */
+  /**
+   * The percentage of seeds that enable this kind of fault. Each seed enables only some kinds
+   * (swarm testing), because constant faults hide bugs that take time to develop.
+   */
   readonly percent: number;
   /** The mean time between two faults of this kind, in milliseconds. */
   readonly everyMs: number;
   draw(draw: Draw, at: number, setup: Setup): Fault | readonly Fault[] | null;
 }
 
-/** All fault kinds. The position selects the random stream, so add new kinds at the end. */
+/**
+ * All fault kinds. Add new kinds at the end: a kind's position selects its random numbers, so
+ * moving it would change the plans of existing seeds.
+ */
 const KINDS: readonly Kind[] = [
   {
     percent: 60,
@@ -127,7 +133,7 @@ const KINDS: readonly Kind[] = [
       at,
       node: draw.below(setup.nodes),
       forMs: draw.between(1000, 8000),
-      // Leases tolerate 5% clock drift (rho). Without leases, any drift must be safe.
+      // Leases are safe only up to 5% clock drift. Without leases, any drift must be safe.
       percent:
         setup.leases || setup.chain !== undefined
           ? draw.between(98, 103)
@@ -270,10 +276,10 @@ const KINDS: readonly Kind[] = [
 ];
 
 /** Generates the random faults of a run, in time order. */
-export function drawFaults(chance: Chance, setup: Setup): Fault[] {
+export function drawFaults(randomness: Randomness, setup: Setup): Fault[] {
   const faults: Fault[] = [];
   KINDS.forEach((kind, number) => {
-    const draw = chance.stream(STREAM.plan, number);
+    const draw = randomness.stream(STREAM.plan, number);
     if (!draw.percent(kind.percent)) return;
     let at = 1500 + draw.exponential(kind.everyMs);
     while (at < setup.safetyMs) {
@@ -407,7 +413,7 @@ function isCut(
     case 'one-way':
       return i < half && j >= half;
     case 'bridge':
-      // The first node reaches all nodes; the others reach only their side and the first.
+      // Split the nodes into two halves. Only the first node can reach both.
       return i !== 0 && j !== 0 && i <= count / 2 !== j <= count / 2;
     case 'ring': {
       // Each node reaches only its neighbours, so each sees a different majority.

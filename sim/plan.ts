@@ -5,7 +5,7 @@
 import type { ChainPolicy, Protocol } from '../src/base/chain-policy.ts';
 import type { SyncMode } from '../src/storage/sync-policy.ts';
 import { drawFaults } from './plan-faults.ts';
-import { Chance, type Draw, STREAM } from './random.ts';
+import { Randomness, type Draw, STREAM } from './random.ts';
 
 /** A node, given by its number or by the role that it has when the fault is injected. */
 export type Target = number | 'leader' | 'head' | 'middle' | 'tail';
@@ -89,7 +89,10 @@ export type Fault = { readonly at: number } & (
   | { readonly kind: 'damage'; readonly node: number }
   /** An operator compares the content of all nodes. */
   | { readonly kind: 'verify'; readonly node: Target; readonly forMs: number }
-  /** Demotes `node`, and promotes `other` if it is a learner. Doing both uses joint consensus. */
+  /**
+   * Demotes `node` to a learner. Also promotes `other` if it is a learner, or demotes it if enough
+   * voters remain. Changing both nodes uses joint consensus.
+   */
   | { readonly kind: 'reconfigure'; readonly node: number; readonly other: number }
 );
 
@@ -99,7 +102,7 @@ export type Crash = 'process' | 'machine';
 /** How a node is isolated: in both directions, or so that it can only send or only receive. */
 export type Way = 'both' | 'send-only' | 'receive-only';
 
-/** Shapes of a partition. */
+/** The ways in which a network partition can divide the nodes. */
 export type PartitionStyle = 'split' | 'bridge' | 'ring' | 'one-way' | 'random';
 
 /** The configuration of the cluster and its clients. */
@@ -125,12 +128,13 @@ export interface Setup {
   readonly heartbeatIntervalMs: number;
   /** The mean duration of background work, such as long-running commands and snapshots. */
   readonly machineMs: number;
-  /** Mean time of a command on the event loop. */
+  /** The mean time for which executing a command blocks the event loop. */
   readonly executeMs: number;
   /** The percentage of commands that finish on a worker thread and produce several entries. */
   readonly longPercent: number;
-  /** Size limits for one append and for uncommitted entries. Small values prevent batching. */
+  /** The size limit of one append message. A small value prevents batching. */
   readonly appendBytesMax: number;
+  /** The limit on the total size of a leader's uncommitted entries. */
   readonly uncommittedBytesMax: number;
   readonly compactBytes: number;
   readonly trailingBytes: number;
@@ -146,8 +150,8 @@ export interface Setup {
   /** The idle time after which the second group is unloaded. By default it never is. */
   readonly sleepAfterMs?: number;
   /**
-   * Clients pause from this time until healing, to expose problems that a new write would hide.
-   * Null means no pause.
+   * Clients pause from this time until all faults have ended. This exposes nodes that catch up only
+   * when a new write arrives. Null means no pause.
    */
   readonly restFromMs?: number | null;
 }
@@ -166,9 +170,9 @@ export type SetupOverrides = Partial<Pick<Setup, 'nodes' | 'machine' | 'safetyMs
 
 /** Generates the plan for a seed. */
 export function drawPlan(seed: number, overrides: SetupOverrides = {}): Plan {
-  const chance = new Chance(seed);
-  const setup = drawSetup(chance.stream(STREAM.setup, 0), overrides);
-  return { seed, setup, faults: drawFaults(chance, setup) };
+  const randomness = new Randomness(seed);
+  const setup = drawSetup(randomness.stream(STREAM.setup, 0), overrides);
+  return { seed, setup, faults: drawFaults(randomness, setup) };
 }
 
 function drawSetup(draw: Draw, { protocol, ...overrides }: SetupOverrides): Setup {

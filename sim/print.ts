@@ -2,16 +2,16 @@ import type { Failure, Report } from './run.ts';
 import type { TraceEvent } from './trace.ts';
 
 /** The legend for the event codes in a trace. */
-export const LEGEND = `time in virtual ms, node, then:
-  F  follows   P  pre-candidate   C  candidate   L  leads   N  learner (term, end of log, commit)
-  <- received a message       cl a client's operation ended    cf configuration in force
-  ++ connected  -- lost       !! refused by a peer             lg log message
-  up process starts  xx dies  ko exits with an error  no did not start
-  lo power lost: what was left of unsynced writes   re starts as recovering   bf a bit flipped
+export const LEGEND = `Each line shows the virtual time in ms, the node, and an event code:
+  F  follower   P  pre-candidate   C  candidate   L  leader   N  learner
+  <- received a message       cl a client's operation ended    cf configuration changed
+  ++ connected  -- disconnected   !! refused by a peer          lg log message
+  up process started   xx crashed   ko exited with an error   no failed to start
+  lo power loss (shows which unsynced writes survived)   re in recovery mode   bf disk corrupted
   in a snapshot was installed   dm a damaged page was found   vf all nodes were compared
   op an operator request ended    ** a fault was injected`;
 
-/** One event as a line. */
+/** Formats a trace event as one line of text. */
 export function lineOf({ at, node, sign, detail }: TraceEvent): string {
   const who = node < 0 ? '  ' : `n${node + 1}`;
   const text = typeof detail === 'string' ? detail : detail();
@@ -26,8 +26,8 @@ export function describeFailure(report: Report, failure: Failure, command: strin
     '',
     LEGEND,
     '',
-    `seed ${plan.seed} (trace ${hash}) breaks ${failure.invariant} at ${failure.at.toFixed(2)} ms:`,
+    `seed ${plan.seed} (trace ${hash}) fails ${failure.invariant} at ${failure.at.toFixed(2)} ms:`,
     `  ${failure.message}`,
-    `again: ${command}`,
+    `To reproduce: ${command}`,
   ].join('\n');
 }

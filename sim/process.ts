@@ -17,38 +17,39 @@ import { SnapshotStore } from '../src/storage/snapshots.ts';
 import { type ClientPort, makeClientPort } from './client-port.ts';
 import { SimulatedClock } from './clock.ts';
 import { Executions } from './executions.ts';
-import { chainStateOf, stateOf } from './inside.ts';
-import type { Life } from './life.ts';
-import type { SimulatedNode, Surroundings } from './node.ts';
+import { chainStateOf, stateOf } from './internals.ts';
+import type { Lifetime } from './lifetime.ts';
+import type { SimulatedNode, Environment } from './node.ts';
 import type { Participant } from './participant.ts';
 import { type Draw, STREAM } from './random.ts';
 import { watchJournal, watchMachine } from './watched-ports.ts';
 
 const DATA = '/data';
 
-/** Longer than any run. */
+/** A timeout that never expires, because no simulation lasts this long. */
 const NEVER_MS = 1e9;
 
 /** Callbacks from a process to its simulated node. */
 export interface ProcessEvents {
   /** The process has started, and is a member or is trying to join. */
   onUp(): void;
-  onEnding(error: Error): void;
+  onExit(error: Error): void;
 }
 
-/** A process that runs on a machine, or is being started there. */
+/** One quorlite process on a simulated node, from its start until it crashes or exits. */
 export class NodeProcess {
-  readonly life: Life;
+  readonly lifetime: Lifetime;
   readonly clock: SimulatedClock;
   readonly calls: Calls;
   readonly #node: SimulatedNode;
-  readonly #around: Surroundings;
+  readonly #environment: Environment;
   readonly #events: ProcessEvents;
   readonly #random: Draw;
   readonly #disk: Disk;
   readonly #storage: NodeStorage;
-  /** Per-group state of the groups that are currently loaded. */
+  /** The tracker of executed operations for each group. */
   readonly #executions = new Map<GroupId, Executions>();
+  /** The client interface of each group that is currently loaded. */
   readonly #awake = new Map<GroupId, ClientPort>();
   /** Callbacks that wait for a group to be loaded. */
   readonly #waiting: (() => void)[] = [];
@@ -61,22 +62,22 @@ export class NodeProcess {
    */
   constructor(
     node: SimulatedNode,
-    life: Life,
-    { around, events }: { readonly around: Surroundings; readonly events: ProcessEvents },
+    lifetime: Lifetime,
+    { environment, events }: { readonly environment: Environment; readonly events: ProcessEvents },
   ) {
-    const { chance, network, mutation } = around;
-    this.life = life;
+    const { randomness, network, mutation } = environment;
+    this.lifetime = lifetime;
     this.#node = node;
-    this.#around = around;
+    this.#environment = environment;
     this.#events = events;
-    this.clock = new SimulatedClock({ events: around.events, life, machine: node.clock });
-    this.#random = chance.stream(STREAM.node, life.serial + 16);
+    this.clock = new SimulatedClock({ events: environment.events, lifetime, machine: node.clock });
+    this.#random = randomness.stream(STREAM.node, lifetime.serial + 16);
     mutation?.machineDisk?.(node.disk, node);
-    const mounted = node.disk.mount(life);
+    const mounted = node.disk.mount(lifetime);
     this.#disk = mutation?.disk?.(mounted, node) ?? mounted;
     this.#storage = this.#openStorage();
-    for (const participant of node.participants) this.#recall(participant);
-    const transport = network.attach(life, this.#hello());
+    for (const participant of node.participants) this.#checkRecovered(participant);
+    const transport = network.attach(lifetime, this.#hello());
     this.calls = new Calls({ transport, clock: this.clock, random: this.#random });
     const snapshots = SnapshotStore.open({
       disk: this.#disk,
@@ -92,7 +93,7 @@ export class NodeProcess {
   }
 
   #openStorage(): NodeStorage {
-    const { setup, count } = this.#around;
+    const { setup, count } = this.#environment;
     const { id } = this.#node;
     return openStorage({
       disk: this.#disk,
@@ -102,10 +103,10 @@ export class NodeProcess {
       version: 'sim',
       clock: this.clock,
       random: this.#random,
-      logger: this.#findings(),
+      logger: this.#recoveryLogger(),
       journal: { segmentBytes: setup.segmentBytes, sync: setup.sync },
       onFatal: (error) => {
-        this.#events.onEnding(error);
+        this.#events.onExit(error);
       },
       onSpace: (low) => {
         if (low) count('diskFullRefusals');
@@ -115,8 +116,8 @@ export class NodeProcess {
   }
 
   /** Checks a group's recovered state against the writes that were reported as durable. */
-  #recall(participant: Participant): void {
-    const { count, trace } = this.#around;
+  #checkRecovered(participant: Participant): void {
+    const { count, trace } = this.#environment;
     const { group, watched } = participant;
     const found = this.#storage.restored(group.id);
     if (found !== null && found.recovering !== null) {
@@ -125,17 +126,17 @@ export class NodeProcess {
     }
     group.watch.onRestart(watched, { found, pending: [...watched.pending] });
     // Data that was only in the page cache becomes durable when recovery completes.
-    group.watch.when(this.life, () => {
+    group.watch.when(this.lifetime, () => {
       watched.pending.length = 0;
-      watched.handed.clear();
-      if (found !== null) watched.handed.replace(found);
-      watched.durable.become(watched.handed);
+      watched.submitted.clear();
+      if (found !== null) watched.submitted.replace(found);
+      watched.durable.copyFrom(watched.submitted);
     });
   }
 
   #openMachine(group: GroupId, done: Parameters<NodePorts['openMachine']>[1]): void {
-    const { setup, chance, kind, events, mutation } = this.#around;
-    const { life, clock } = this;
+    const { setup, randomness, kind, events, mutation } = this.#environment;
+    const { lifetime, clock } = this;
     const node = this.#node;
     const participant = node.participants.find((one) => one.group.id === group);
     if (participant === undefined) return;
@@ -146,23 +147,23 @@ export class NodeProcess {
       done(QuorliteError.from(error, 'disk'), null);
       return;
     }
-    const around = {
+    const environment = {
       disk: this.#disk,
       directory,
       clock,
       events,
-      life,
-      draw: chance.stream(STREAM.machineTime, life.serial * 8 + group),
+      lifetime,
+      draw: randomness.stream(STREAM.machineTime, lifetime.serial * 8 + group),
       setup,
     };
-    kind.open(around, (error, machine) => {
+    kind.open(environment, (error, machine) => {
       if (machine === null) {
         done(QuorliteError.from(error, 'disk'), null);
         return;
       }
       participant.machine = machine;
       participant.watched.applied = machine.applied;
-      const executions = new Executions({ truth: participant.group.truth, kind, machine });
+      const executions = new Executions({ globalLog: participant.group.globalLog, kind, machine });
       this.#executions.set(group, executions);
       const isMutated =
         setup.chain === undefined ? group === CLUSTER_GROUP : group !== CLUSTER_GROUP;
@@ -172,10 +173,10 @@ export class NodeProcess {
   }
 
   #makeHost(
-    transport: ReturnType<Surroundings['network']['attach']>,
+    transport: ReturnType<Environment['network']['attach']>,
     snapshots: SnapshotStore,
   ): NodeHost {
-    const { setup, mutation } = this.#around;
+    const { setup, mutation } = this.#environment;
     const node = this.#node;
     const { join, expect, address } = node;
     const { directory, journal } = this.#storage;
@@ -199,7 +200,7 @@ export class NodeProcess {
         snapshots,
         clock: this.clock,
         random: this.#random,
-        logger: must(main, () => 'No group').group.watch.logger(node.number),
+        logger: must(main, () => 'The node has no main group').group.watch.logger(node.number),
         calls: this.calls,
         journal: mutation?.journal?.(watched, node) ?? watched,
         restored: (group) => (group === CLUSTER_GROUP ? mutated : this.#storage.restored(group)),
@@ -217,10 +218,10 @@ export class NodeProcess {
       },
       {
         onStopped: (error) => {
-          this.#events.onEnding(error);
+          this.#events.onExit(error);
         },
         onEntered: ({ id, replica }) => {
-          this.#takePart(id, replica);
+          this.#attachReplica(id, replica);
           mutation?.core?.(replica.raft, node);
           mutation?.replica?.(replica, node);
           must(this.#host, () => 'The node has not started').whenConfigured(() => {
@@ -229,11 +230,11 @@ export class NodeProcess {
           });
         },
         onAwake: ({ id, replica }) => {
-          this.#takePart(id, replica);
+          this.#attachReplica(id, replica);
           mutation?.second?.(replica, node);
         },
         onAsleep: (group) => {
-          this.#around.count('groupsAsleep');
+          this.#environment.count('groupsAsleep');
           node.participants.find((participant) => participant.group.id === group)?.sleep();
           this.#awake.delete(group);
         },
@@ -241,7 +242,9 @@ export class NodeProcess {
     );
   }
 
-  /** Joins an additional group, which has the same founders as the cluster. */
+  /**
+   * Joins the second replication group. With Raft, it starts with the cluster's initial members.
+   */
   #enter(participant: Participant, cluster: Replica): void {
     const { groups, chains, founders } = must(this.#host, () => 'The node has not started');
     const group = participant.group.id;
@@ -284,15 +287,15 @@ export class NodeProcess {
   }
 
   /** Attaches the invariant checks and a client port once the node is a member of a group. */
-  #takePart(id: GroupId, replica: Replica): void {
-    const { setup } = this.#around;
+  #attachReplica(id: GroupId, replica: Replica): void {
+    const { setup } = this.#environment;
     const participant = this.#node.participants.find((one) => one.group.id === id);
     const executions = this.#executions.get(id) ?? null;
     if (participant === undefined || (executions === null && !participant.isWitness)) return;
     const { group, machine } = participant;
     participant.replica = replica;
-    this.#lookForLosses(participant, replica);
-    // Set these limits directly: in production they are fixed at several megabytes.
+    this.#detectDiscardedLog(participant, replica);
+    // Overwrite the private settings, because production code has no option for these limits.
     const { appendBytesMax, uncommittedBytesMax } = setup;
     const { core } = replica;
     const limits = { appendBytesMax, uncommittedBytesMax };
@@ -303,9 +306,9 @@ export class NodeProcess {
       drain();
       group.watch.onDrained(participant);
     };
-    const { calls, clock, life } = this;
-    const { chance, kind } = this.#around;
-    const random = chance.stream(STREAM.transactionNames, life.serial);
+    const { calls, clock, lifetime } = this;
+    const { randomness, kind } = this.#environment;
+    const random = randomness.stream(STREAM.transactionNames, lifetime.serial);
     const port = makeClientPort({
       participant,
       replica,
@@ -322,13 +325,16 @@ export class NodeProcess {
     for (const go of this.#waiting.splice(0)) go();
   }
 
-  /** Detects that the node discarded its log because the database header was corrupted. */
-  #lookForLosses({ watched, group }: Participant, { core }: Replica): void {
+  /**
+   * A node discards its log if its database header is corrupted. Detects that case, and exempts the
+   * node from the durability checks.
+   */
+  #detectDiscardedLog({ watched, group }: Participant, { core }: Replica): void {
     const mark = this.#storage.restored(group.id)?.mark?.index ?? 0;
     if (!watched.hasCorruptPage || mark === 0 || core.first > 1) return;
     watched.tainted = true;
-    group.watch.when(this.life, () => {
-      watched.handed.clear();
+    group.watch.when(this.lifetime, () => {
+      watched.submitted.clear();
     });
   }
 
@@ -350,8 +356,8 @@ export class NodeProcess {
   }
 
   /** Returns a logger that counts the problems reported by journal recovery. */
-  #findings(): Logger {
-    const { count, trace } = this.#around;
+  #recoveryLogger(): Logger {
+    const { count, trace } = this.#environment;
     const warn: LogLine = (message, fields) => {
       if (fields?.['verdict'] === 'torn') count('tornTails');
       else if (fields?.['verdict'] !== 'harmless') count('damagedTails');

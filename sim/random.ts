@@ -1,11 +1,14 @@
 /**
- * Counter-based randomness: every decision is a hash of (seed, stream, keys), never the next number
- * of a shared generator. Taking one fault out of a plan, or one client out of a run, therefore
- * leaves every other decision as it was; that is what makes shrinking work.
+ * Counter-based randomness. Each random number is a hash of the seed, a stream id and two keys,
+ * instead of the next value of a shared generator. Removing one fault or client from a plan
+ * therefore does not change any other random number. Minimizing a failing plan depends on this.
  */
 import type { Random } from '../src/base/prng.ts';
 
-/** The ids of the random streams. Never reassign a number, or existing seeds would change. */
+/**
+ * The ids of the random streams. Never change an id, or saved seeds would no longer reproduce the
+ * same simulations.
+ */
 export const STREAM = {
   setup: 1,
   plan: 2,
@@ -20,11 +23,11 @@ export const STREAM = {
   transactionNames: 12,
 } as const;
 
-/** One of `STREAM`. */
+/** The id of an independent stream of random numbers. */
 export type StreamId = (typeof STREAM)[keyof typeof STREAM];
 
-/** All randomness of a run. */
-export class Chance {
+/** The source of all random numbers in a simulation. They depend only on the seed. */
+export class Randomness {
   readonly seed: number;
   readonly #low: number;
   readonly #high: number;
@@ -50,21 +53,21 @@ export class Chance {
   }
 }
 
-/** One stream of decisions, in order; also a `Random` for the code under test. */
+/** Draws successive numbers from one random stream. The code under test uses it as its `Random`. */
 export class Draw implements Random {
-  readonly #chance: Chance;
+  readonly #randomness: Randomness;
   readonly #stream: StreamId;
   readonly #key: number;
   #count = 0;
 
-  constructor(chance: Chance, stream: StreamId, key: number) {
-    this.#chance = chance;
+  constructor(randomness: Randomness, stream: StreamId, key: number) {
+    this.#randomness = randomness;
     this.#stream = stream;
     this.#key = key;
   }
 
   uint32(): number {
-    return this.#chance.roll(this.#stream, this.#key, this.#count++);
+    return this.#randomness.roll(this.#stream, this.#key, this.#count++);
   }
 
   /** A uniform integer in [0, bound). */
@@ -82,7 +85,7 @@ export class Draw implements Random {
     return this.below(10_000) < percent * 100;
   }
 
-  /** One of `choices`, which must not be empty. */
+  /** Returns a random element of `choices`, which must not be empty. */
   pick<T>(choices: readonly T[]): T {
     return choices[this.below(choices.length)] as T;
   }
@@ -103,12 +106,12 @@ export class Draw implements Random {
   }
 }
 
-/** Maps a 32-bit roll to [0, bound). */
+/** Maps a random 32-bit integer to an integer in [0, bound). */
 export function toBelow(roll: number, bound: number): number {
   return Math.floor((roll / 4294967296) * bound);
 }
 
-/** Maps a 32-bit roll to an exponential distribution with this mean, capped at 10 times it. */
+/** Maps a random 32-bit integer to an exponential distribution, capped at ten times `mean`. */
 export function toExponential(roll: number, mean: number): number {
   return Math.min(10, -Math.log((roll + 1) / 4294967297)) * mean;
 }
@@ -131,12 +134,12 @@ export function hashBytes(bytes: Uint8Array, start = 0x811c9dc5): number {
   return scramble(hash, bytes.length) >>> 0;
 }
 
-/** Folds `value` into `hash`; both 32 bits. */
+/** Mixes the 32-bit `value` into `hash`, and returns the new 32-bit hash. */
 export function fold(hash: number, value: number): number {
   return scramble(hash ^ (value | 0), 0x9e3779b9) >>> 0;
 }
 
-/** The finalizer of MurmurHash3 after a keyed multiplication. */
+/** Mixes the bits of `value` with `key`, using the mixing steps of MurmurHash3. */
 function scramble(value: number, key: number): number {
   let hash = Math.imul(value ^ key, 0xcc9e2d51);
   hash = (hash << 15) | (hash >>> 17);

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { expectFinds, expectHolds, seeds } from './expect.suite.ts';
 import { planOf } from './handwritten.ts';
 
-test('two data nodes and a witness lose nothing, whichever has the end of the log', () => {
+test('with a witness, no write is lost when one data node lags and the other fails', () => {
   const setup = { groups: 2, witness: true, thinkMs: 20, trailingBytes: 8000 } as const;
   const plans = seeds(3, (seed) =>
     planOf(seed, setup, (at) => {

@@ -17,26 +17,26 @@ const QUICK = [
   'free-read-pages',
 ];
 
-test('run() holds every invariant for the first seeds', () => {
+test('run() reports no violation for the first seeds', () => {
   for (let seed = 1; seed <= 12; seed++) {
     const { failure } = run(drawPlan(seed));
     assert.equal(failure, null, `seed ${seed}: ${failure?.message}`);
   }
 });
 
-test('run() produces the same trace for one seed, and another for another seed', () => {
+test('run() produces the same trace for equal seeds, and different traces otherwise', () => {
   const plan = drawPlan(2);
   assert.equal(run(plan).hash, run(plan).hash);
   assert.notEqual(run(plan).hash, run(drawPlan(3)).hash);
 });
 
-test('run() takes a plan that was saved', () => {
+test('run() produces the same trace after its plan is saved as JSON and loaded again', () => {
   const plan = drawPlan(12);
   const saved = JSON.parse(JSON.stringify(plan)) as Plan;
   assert.equal(run(saved).hash, run(plan).hash);
 });
 
-test('run() holds every invariant with the SQLite machine', () => {
+test('run() reports no violation with the SQLite state machine', () => {
   for (let seed = 14; seed <= 15; seed++) {
     const { failure } = run(drawPlan(seed, { machine: 'sqlite' }));
     assert.equal(failure, null, `seed ${seed}: ${failure?.message}`);
@@ -62,7 +62,7 @@ test('shrink() returns a short plan with the same failure', () => {
   assert.ok(small.faults.length <= 4, `${small.faults.length} faults remain after shrinking`);
 });
 
-test('shrink() lets a smaller plan break the same rule on another node, at another entry', () => {
+test('shrink() accepts a plan that violates the same invariant on another node or entry', () => {
   const mutation = MUTATIONS.find(({ name }) => name === 'acknowledge-before-sync');
   assert.ok(mutation !== undefined);
   const plan = drawPlan(2, { nodes: 3 });

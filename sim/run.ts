@@ -6,12 +6,12 @@
 import { AssertionError } from '../src/base/assert.ts';
 import { Cluster } from './cluster.ts';
 import type { Coverage } from './counters.ts';
+import { FaultInjector } from './fault-injector.ts';
 import { banNondeterminism } from './globals.ts';
 import { requireConvergence, requireStability, leadershipOf } from './invariants/convergence.ts';
 import { requireExactlyOnce } from './invariants/exactly-once.ts';
 import { requireLinearizable } from './invariants/linearizable.ts';
 import type { Mutation } from './mutations.ts';
-import { Nemesis } from './nemesis.ts';
 import type { Plan } from './plan.ts';
 import type { TraceEvent } from './trace.ts';
 import { Violation } from './watch.ts';
@@ -26,7 +26,7 @@ const SHOWN = 200;
 /** The result of a run. */
 export interface Report {
   readonly plan: Plan;
-  /** Null if all invariants held. */
+  /** The first violation or crash. Null if all invariants held. */
   readonly failure: Failure | null;
   readonly hash: string;
   /** The duration of the run, in virtual milliseconds. */
@@ -34,10 +34,11 @@ export interface Report {
   readonly events: number;
   readonly coverage: Coverage;
   readonly operations: { readonly ok: number; readonly failed: number; readonly unknown: number };
-  /** The number of keys checked for linearizability, and of those with an inconclusive search. */
+  /** The number of keys checked for linearizability. */
   readonly keys: number;
+  /** The number of keys for which the linearizability search gave up. */
   readonly keysUnknown: number;
-  /** Liveness was not checked, because no majority with intact disks remained. */
+  /** True if the cluster could not recover because too few nodes with intact disks remained. */
   readonly unavailable: boolean;
 }
 
@@ -71,7 +72,7 @@ class Run {
   readonly #cluster: Cluster;
   /** The clients of each group. */
   readonly #workloads: readonly Workload[];
-  readonly #nemesis: Nemesis;
+  readonly #injector: FaultInjector;
   #keys = 0;
   #keysUnknown = 0;
   #unavailable = false;
@@ -80,9 +81,9 @@ class Run {
     const { mutation = null } = options;
     this.#plan = plan;
     this.#cluster = new Cluster({ seed: plan.seed, setup: plan.setup, mutation });
-    this.#cluster.trail.listener = options.listener ?? null;
+    this.#cluster.eventTrace.listener = options.listener ?? null;
     this.#workloads = this.#cluster.groups.map((group) => new Workload(this.#cluster, group));
-    this.#nemesis = new Nemesis(this.#cluster);
+    this.#injector = new FaultInjector(this.#cluster);
   }
 
   go(): Report {
@@ -90,11 +91,11 @@ class Run {
     try {
       this.#safety();
       this.#liveness();
-      for (const workload of this.#workloads) this.#judge(workload);
+      for (const workload of this.#workloads) this.#checkHistory(workload);
     } catch (error) {
       failure = this.#failureOf(error);
     }
-    const { trail, events, coverage } = this.#cluster;
+    const { eventTrace, events, coverage } = this.#cluster;
     const operations = { ok: 0, failed: 0, unknown: 0 };
     for (const { history } of this.#workloads) {
       operations.ok += history.counts.ok;
@@ -104,7 +105,7 @@ class Run {
     return {
       plan: this.#plan,
       failure,
-      hash: trail.hash,
+      hash: eventTrace.hash,
       ranMs: events.now,
       events: events.count,
       coverage,
@@ -119,15 +120,16 @@ class Run {
     const { nodes, setup } = this.#cluster;
     for (const node of nodes) if (node.number < setup.nodes) this.#cluster.boot(node);
     for (const workload of this.#workloads) workload.start();
-    this.#nemesis.schedule(this.#plan.faults);
+    this.#injector.schedule(this.#plan.faults);
     this.#until(setup.safetyMs);
   }
 
   #liveness(): void {
     const { events, setup, groups } = this.#cluster;
     this.#cluster.trace(-1, '**', 'all faults have ended');
-    this.#nemesis.heal();
-    // Keep all groups loaded: waking one can change its leader and fail the stability check.
+    this.#injector.heal();
+    // Keep idle groups loaded. Reloading a group can change its leader, and the check below
+    // requires a stable leader.
     for (const group of groups) {
       group.staysAwake = true;
       for (const participant of group.participants) participant.stayAwake?.();
@@ -152,8 +154,8 @@ class Run {
     }
   }
 
-  #judge({ history, group }: Workload): void {
-    const { model, keys, unknown } = requireLinearizable(history, group.truth);
+  #checkHistory({ history, group }: Workload): void {
+    const { model, keys, unknown } = requireLinearizable(history, group.globalLog);
     this.#keys += keys;
     this.#keysUnknown += unknown;
     requireExactlyOnce(history, model);
@@ -162,7 +164,7 @@ class Run {
     const members = group.leader()?.watched.core?.config.members ?? [];
     for (const participant of group.participants) {
       const isMember = members.some(({ id }) => id === participant.id);
-      if (!participant.node.retired && isMember) group.watch.requireRight(participant);
+      if (!participant.node.retired && isMember) group.watch.requireCorrectState(participant);
     }
   }
 
@@ -171,18 +173,18 @@ class Run {
     while (events.nextAt <= time) {
       if (!events.step()) return;
       if (events.count > EVENTS_MAX) {
-        throw new Violation('I13', `${EVENTS_MAX} events in ${events.now} ms: livelock`);
+        throw new Violation('I13', `Livelock: more than ${EVENTS_MAX} events in ${events.now} ms`);
       }
     }
     events.now = Math.max(events.now, time);
   }
 
   #failureOf(error: unknown): Failure {
-    const { events, trail } = this.#cluster;
+    const { events, eventTrace } = this.#cluster;
     const known = error instanceof Violation ? error.invariant : 'crash';
     const isOurs = error instanceof Violation || error instanceof AssertionError;
     const stack = error instanceof Error ? (error.stack ?? error.message) : String(error);
     const message = isOurs && known !== 'crash' ? error.message : stack;
-    return { invariant: known, message, at: events.now, last: trail.last(SHOWN) };
+    return { invariant: known, message, at: events.now, last: eventTrace.last(SHOWN) };
   }
 }

@@ -13,7 +13,7 @@ export interface Shrunk {
   readonly runs: number;
 }
 
-/** Shrinks `plan`, which breaks an invariant, within `runsMax` runs. */
+/** Minimizes a failing `plan`, using at most `runsMax` simulations. */
 export function shrink(plan: Plan, options: RunOptions = {}, runsMax = 300): Shrunk {
   return new Shrinker(plan, options, runsMax).go();
 }
@@ -44,7 +44,7 @@ class Shrinker {
     return { plan: this.#plan, report: this.#report, runs: this.#runs };
   }
 
-  /** Ends the safety phase right after the failure, if the failure occurred in that phase. */
+  /** If the failure occurred while faults were being injected, ends that phase right after it. */
   #cutEnd(): void {
     const at = Math.ceil(this.#report.failure?.at ?? 0);
     const { setup, faults } = this.#plan;
@@ -85,8 +85,8 @@ class Shrinker {
       { syncMs: 0.1 },
       { thinkMs: 400 },
     ];
-    for (const wish of overrides) {
-      this.#accept({ ...this.#plan, setup: { ...this.#plan.setup, ...wish } });
+    for (const override of overrides) {
+      this.#accept({ ...this.#plan, setup: { ...this.#plan.setup, ...override } });
     }
   }
 
@@ -101,12 +101,15 @@ class Shrinker {
   }
 }
 
-/** Returns a failure's signature, without the node ids, numbers and data that shrinking changes. */
+/**
+ * Returns a string for deciding whether two failures are the same. It omits node ids, numbers and
+ * data, because those change when the plan is shrunk.
+ */
 function kindOf({ failure }: Report): string {
   if (failure === null) return 'none';
   const [line = ''] = failure.message.split('\n');
-  const [told = ''] = line.split(/[[{]/);
-  return `${failure.invariant} ${told.replaceAll(/\b[a-z]?\d+\b/g, '#')}`;
+  const [prefix = ''] = line.split(/[[{]/);
+  return `${failure.invariant} ${prefix.replaceAll(/\b[a-z]?\d+\b/g, '#')}`;
 }
 
 function chunks(faults: readonly Fault[], size: number): Fault[][] {

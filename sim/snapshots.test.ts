@@ -18,7 +18,7 @@ const crash = (at: number, node: number | 'leader', how: 'process' | 'machine'):
   midSync: at % 2 === 0,
 });
 
-test('S1: a snapshot every few entries, and failover after failover, lose nothing', () => {
+test('S1: frequent snapshots combined with repeated failovers lose no data', () => {
   const plans = seeds(2, (seed) =>
     planOf(seed, EAGER_COMPACTION, (at) => [
       { kind: 'isolate', at, node: (at / 1000) % 3, way: 'both', forMs: 700 },
@@ -32,7 +32,7 @@ test('S1: a snapshot every few entries, and failover after failover, lose nothin
   expectFinds('restore-nothing', plans);
 });
 
-test('S3: a snapshot that arrives while entries are being applied replaces them whole', () => {
+test('S3: a snapshot that arrives while entries are being applied does not mix with them', () => {
   const plans = seeds(2, (seed) =>
     planOf(seed, { ...EAGER_COMPACTION, machineMs: 15, thinkMs: 20 }, (at) => [
       // The node returns with many entries to apply, then falls behind the compacted log.
@@ -64,7 +64,7 @@ test('S6: a snapshot taken while another is being sent does not mix with it', ()
   expectFinds('snapshot-index-ahead', plans);
 });
 
-test('S7: applied index and data go back together when the power fails', () => {
+test('S7: the applied index still matches the data after a power loss', () => {
   const plans = seeds(12, (seed) =>
     planOf(seed, { compactBytes: 2000, thinkMs: 20 }, (at) => [
       crash(at, (at / 1000) % 3, 'machine'),
@@ -77,7 +77,7 @@ test('S7: applied index and data go back together when the power fails', () => {
   expectFinds('applied-index-after-data', plans);
 });
 
-test('S8: a slow link and a log that is compacted while a snapshot is sent still converge', () => {
+test('S8: a follower catches up despite log compaction during a slow snapshot transfer', () => {
   const slow = { ...EAGER_COMPACTION, clients: 5, thinkMs: 20, snapshotPieceBytes: 300 };
   const plans = seeds(2, (seed) =>
     planOf(seed, { ...slow, safetyMs: 8000 }, [

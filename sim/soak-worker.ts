@@ -2,18 +2,22 @@
 import { MUTATIONS } from './mutations.ts';
 import { drawPlan } from './plan.ts';
 import { run } from './run.ts';
-import type { SoakNews, SoakOrder } from './soak.ts';
+import type { SoakResult, SoakAssignment } from './soak.ts';
 
 /** A worker stops after this many failures. */
 const FAILURES_MAX = 10;
 
-process.once('message', (order: SoakOrder) => {
-  const { options, step } = order;
+process.once('message', (assignment: SoakAssignment) => {
+  const { options, step } = assignment;
   const { nodes, machine, protocol, seconds } = options;
   const mutation = MUTATIONS.find(({ name }) => name === options.mutation) ?? null;
   const end = performance.now() + seconds * 1000;
   let failures = 0;
-  for (let seed = order.from; performance.now() < end && failures < FAILURES_MAX; seed += step) {
+  for (
+    let seed = assignment.from;
+    performance.now() < end && failures < FAILURES_MAX;
+    seed += step
+  ) {
     const plan = drawPlan(seed, { machine, protocol, ...(nodes === null ? {} : { nodes }) });
     const report = run(plan, { mutation });
     if (report.failure !== null) failures++;
@@ -22,8 +26,8 @@ process.once('message', (order: SoakOrder) => {
       detail: typeof event.detail === 'string' ? event.detail : event.detail(),
     }));
     const failure = report.failure === null ? null : { ...report.failure, last };
-    const news: SoakNews = { report: { ...report, failure } };
-    process.send?.(news);
+    const result: SoakResult = { report: { ...report, failure } };
+    process.send?.(result);
   }
   process.disconnect();
 });

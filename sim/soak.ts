@@ -13,12 +13,12 @@ import type { SimOptions } from './options.ts';
 import type { Report } from './run.ts';
 
 /** A worker's report of one run. It includes trace events only for a failure. */
-export interface SoakNews {
+export interface SoakResult {
   readonly report: Report;
 }
 
 /** The seeds assigned to a worker: `from`, `from + step`, and so on. Workers never overlap. */
-export interface SoakOrder {
+export interface SoakAssignment {
   readonly from: number;
   readonly step: number;
   readonly options: SimOptions;
@@ -41,8 +41,12 @@ export function soak(options: SimOptions, onFailure: (report: Report) => void): 
   let running = options.workers;
   for (let worker = 0; worker < options.workers; worker++) {
     const child = fork(new URL('./soak-worker.ts', import.meta.url));
-    const order: SoakOrder = { from: options.seed + worker, step: options.workers, options };
-    child.on('message', ({ report }: SoakNews) => {
+    const assignment: SoakAssignment = {
+      from: options.seed + worker,
+      step: options.workers,
+      options,
+    };
+    child.on('message', ({ report }: SoakResult) => {
       sum.seeds++;
       sum.virtualMs += report.ranMs;
       sum.events += report.events;
@@ -77,6 +81,6 @@ export function soak(options: SimOptions, onFailure: (report: Report) => void): 
       if (never.length > 0) console.log(`coverage events that never occurred: ${never.join(' ')}`);
       if (options.nightly && never.length > 0) process.exitCode = 1;
     });
-    child.send(order);
+    child.send(assignment);
   }
 }

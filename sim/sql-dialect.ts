@@ -1,4 +1,4 @@
-/** The operations of `model.ts` as SQL. */
+/** Translates the client operations of `model.ts` to SQL, and decodes their results. */
 import { decodeText } from '../src/base/bytes.ts';
 import type { Statement, Work } from '../src/command/command.ts';
 import type { Steps } from './machine-kind.ts';
@@ -105,13 +105,13 @@ export function resultOfSql(body: Uint8Array): OpResult {
 }
 
 /** Translates a read operation to SQL. */
-export function questionOf(op: Op): Work {
+export function queryOf(op: Op): Work {
   const { sql, positional } = textOf(op);
   const statements = [{ sql, positional, named: [] }];
   return { statements, transaction: false, rows: true, format: 1 };
 }
 
-/** Decodes the result of a `questionOf` query. A missing table counts as empty. */
+/** Decodes the result of a `queryOf` query. A missing table counts as empty. */
 export function answerOfSql(op: Op, body: Uint8Array): OpResult {
   const [result] = resultsOf(body);
   if (result?.error !== undefined && !result.error.includes('no such table')) {

@@ -20,32 +20,28 @@ import { SharedSqlite } from '../src/machine/shared-sqlite.ts';
 import { MainFile } from '../src/pages/main-file.ts';
 import type { PageVersions } from '../src/pages/versions.ts';
 import type { Index } from '../src/raft/entry.ts';
-import { isMultiRequest, type Step } from './asked.ts';
 import {
-  type Answered,
+  type ReadResult,
   DamagedError,
   type MachineKind,
-  type MachineSurroundings,
-  type RunTerms,
+  type MachineEnvironment,
+  type ExecuteOptions,
   type SimulatedMachine,
   type KeptHistory,
 } from './machine-kind.ts';
 import type { Op, OpResult } from './model.ts';
 import { hashText } from './random.ts';
 import { beginRead } from './slow-reader.ts';
-import {
-  answerOfSql,
-  questionOf,
-  resultOfSql,
-  serialOfSql,
-  sqlOf,
-  stepsOf,
-} from './sql-dialect.ts';
+import { answerOfSql, queryOf, resultOfSql, serialOfSql, sqlOf, stepsOf } from './sql-dialect.ts';
+import { isMultiRequest, type Step } from './work-encoding.ts';
 
 /** The default settings, with change recording enabled. */
 const LIMITS = { ...DEFAULT_SETTINGS, changes: true };
 
-/** Memory limits for page versions. Most runs outgrow the smaller one, which is 64 pages. */
+/**
+ * The memory limits for page versions; each database picks one at random. The smaller limit is only
+ * 64 pages, so that most simulations exceed it.
+ */
 const MEMORY_BYTES = [262_144, 262_144, 4_194_304] as const;
 
 /** The entry size for long-running commands: so small that each changed page gets its own entry. */
@@ -57,10 +53,10 @@ const digests = new WeakMap<Uint8Array, string>();
 /** Creates the SQLite state machine kind. `patch` can inject a bug into its page versions. */
 export function sqliteKind(patch: (versions: PageVersions) => void): MachineKind {
   return {
-    open: (around, done) => {
-      const { disk, clock, directory: path } = around;
+    open: (environment, done) => {
+      const { disk, clock, directory: path } = environment;
       MainFile.open({ disk, clock, path }, ({ error, result }) => {
-        if (error === null) done(null, new SimulatedSqlite(around, result, patch));
+        if (error === null) done(null, new SimulatedSqlite(environment, result, patch));
         else done(error, null);
       });
     },
@@ -80,7 +76,7 @@ export function sqliteKind(patch: (versions: PageVersions) => void): MachineKind
 }
 
 class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
-  readonly #around: MachineSurroundings;
+  readonly #environment: MachineEnvironment;
   readonly #versions: PageVersions;
   /** Pins the committed state and returns a function that reads it. */
   readonly #begin: () => ReturnType<typeof beginRead>;
@@ -88,16 +84,16 @@ class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
   #seen = 0;
 
   constructor(
-    around: MachineSurroundings,
+    environment: MachineEnvironment,
     main: MainFile,
     patch: (versions: PageVersions) => void,
   ) {
-    const { clock, draw, life } = around;
+    const { clock, draw, lifetime } = environment;
     const directory = temporaryDirectory();
     const random = (into: Uint8Array): void => {
       for (let at = 0; at < into.length; at++) into[at] = draw.below(256);
     };
-    const work = new WorkInTime(around, (versions) => {
+    const work = new SimulatedWorkers(environment, (versions) => {
       return new LongRunner({
         module: loadModule(),
         pages: versions.share,
@@ -114,7 +110,7 @@ class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
       clock,
       logger: silentLogger,
       sqlite: new SharedSqlite({ random }),
-      spillPath: `${directory}/${life.serial}-${around.directory.replaceAll('/', '-')}`,
+      spillPath: `${directory}/${lifetime.serial}-${environment.directory.replaceAll('/', '-')}`,
       memoryBytes: draw.pick(MEMORY_BYTES),
       spillBytesMax: 16_777_216,
       writeTimeoutMs: 10_000,
@@ -125,7 +121,7 @@ class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
         return work;
       },
     });
-    this.#around = around;
+    this.#environment = environment;
     const versions = must(work.versions, () => 'The page versions are not initialized');
     this.#versions = versions;
     this.#begin = () => beginRead(versions, main);
@@ -134,9 +130,9 @@ class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
     };
   }
 
-  run(op: Op, { deadline, key, serial }: RunTerms): Uint8Array | QuorliteError | null {
-    const { setup, draw, life } = this.#around;
-    if (setup.executeMs > 0) life.block(draw.exponential(setup.executeMs));
+  run(op: Op, { deadline, key, serial }: ExecuteOptions): Uint8Array | QuorliteError | null {
+    const { setup, draw, lifetime } = this.#environment;
+    if (setup.executeMs > 0) lifetime.block(draw.exponential(setup.executeMs));
     const isLong = hashText(JSON.stringify(op)) % 100 < setup.longPercent;
     return this.execute(sqlOf(op, { isLong, serial }), deadline, { key, mayStayOpen: false });
   }
@@ -149,10 +145,10 @@ class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
     return results;
   }
 
-  ask(op: Op, settle: Settle<Answered>): void {
-    const work = questionOf(op);
+  ask(op: Op, settle: Settle<ReadResult>): void {
+    const work = queryOf(op);
     this.#seen = this.#visible;
-    if (this.#around.draw.percent(50)) {
+    if (this.#environment.draw.percent(50)) {
       // Use the production path: read inline, or on a worker thread if the read is slow.
       this.query(
         { work, statementTimeoutMs: 0, timeoutMs: 10_000 },
@@ -169,7 +165,7 @@ class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
     }
     const version = this.#visible;
     const read = this.#begin();
-    later(this.#around, () => {
+    later(this.#environment, () => {
       try {
         settle.resolve({ result: answerOfSql(op, read(work)), version });
       } catch (error) {
@@ -180,7 +176,7 @@ class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
 
   answer(op: Op): OpResult {
     try {
-      return answerOfSql(op, this.#begin()(questionOf(op)));
+      return answerOfSql(op, this.#begin()(queryOf(op)));
     } catch (error) {
       throw new DamagedError(this.#failureOf(error).message);
     }
@@ -210,8 +206,9 @@ class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
   }
 
   /**
-   * The index that readers see. Entries without changes create no page version, and readers see an
-   * installed snapshot shortly before the driver does, so take the larger index.
+   * The log index of the state that readers see. Either source can lag, so this takes the larger.
+   * The page version lags after entries that change no page. The applied index lags briefly while a
+   * snapshot is installed.
    */
   get #visible(): Index {
     return Math.max(this.applied, this.#versions.committed);
@@ -219,7 +216,7 @@ class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
 
   #failureOf(error: unknown): QuorliteError {
     const failure = failureOf(error);
-    // The state may have been replaced while it was read.
+    // A `timeout` error is expected if a snapshot replaced the database during the read.
     if (failure.code === 'corrupt') this.onDamaged();
     else if (failure.code !== 'timeout') throw failure;
     return failure;
@@ -227,16 +224,16 @@ class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
 }
 
 /** Simulates worker threads by running each job synchronously after a delay. */
-class WorkInTime implements LongWork {
+class SimulatedWorkers implements LongWork {
   versions: PageVersions | null = null;
   /** Called just before a read takes its view of the committed state. */
   onRead: () => void = () => {};
-  readonly #around: MachineSurroundings;
+  readonly #environment: MachineEnvironment;
   readonly #make: (versions: PageVersions) => LongRunner;
   #runner: LongRunner | null = null;
 
-  constructor(around: MachineSurroundings, make: (versions: PageVersions) => LongRunner) {
-    this.#around = around;
+  constructor(environment: MachineEnvironment, make: (versions: PageVersions) => LongRunner) {
+    this.#environment = environment;
     this.#make = make;
   }
 
@@ -262,7 +259,7 @@ class WorkInTime implements LongWork {
   }
 
   #run<T>(settle: Settle<T>, job: (runner: LongRunner) => T): void {
-    later(this.#around, () => {
+    later(this.#environment, () => {
       let result: T;
       try {
         this.#runner ??= this.#make(
@@ -278,8 +275,8 @@ class WorkInTime implements LongWork {
   }
 }
 
-function later({ events, life, draw, setup }: MachineSurroundings, run: () => void): void {
-  events.at(life.time + 0.02 + draw.exponential(setup.machineMs), life, run);
+function later({ events, lifetime, draw, setup }: MachineEnvironment, run: () => void): void {
+  events.at(lifetime.time + 0.02 + draw.exponential(setup.machineMs), lifetime, run);
 }
 
 let directory: string | null = null;

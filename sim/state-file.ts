@@ -23,7 +23,10 @@ export class StateFile {
     return this.#disk.exists(this.#path) ? this.#disk.readAll(this.#path) : null;
   }
 
-  /** Queues a replacement with the result of `contents`. Calls `done` when it is durable. */
+  /**
+   * Replaces the file with the bytes that `contents` returns, once earlier replacements have
+   * finished. Calls `done` when the new file is durable.
+   */
   replace(contents: () => Uint8Array, done: Done): void {
     this.#waiting.push(() => {
       const path = `${this.#path}.tmp`;

@@ -66,7 +66,7 @@ function blackout(seed: number): Plan {
 }
 
 test('L13: a cluster-wide power loss under load loses no acknowledged write', () => {
-  // SIM_BLACKOUTS=1000 takes an hour.
+  // Set SIM_BLACKOUTS to run more seeds. 1000 seeds take about an hour.
   const plans = seeds(Number(process.env['SIM_BLACKOUTS'] ?? 3), blackout);
   const { powerLosses, tornTails, recoveringStarts } = expectHolds(plans);
   assert.ok(powerLosses >= plans.length * 15, `only ${powerLosses} power losses`);
@@ -75,7 +75,7 @@ test('L13: a cluster-wide power loss under load loses no acknowledged write', ()
   expectFinds('skip-sync', plans.slice(0, 3));
 });
 
-test('L14: a node that lost everything is refused, and comes back once it was removed', () => {
+test('L14: a node with a wiped disk is rejected until it is removed and added again', () => {
   const wiped: Fault = { kind: 'wipe', at: 3000, node: FAULTY_NODE, downMs: 100 };
   const plan = (faults: readonly Fault[]): Plan => planOf(7, { nodes: 5, safetyMs: 9000 }, faults);
   // A wiped node is rejected under its old id, so that it cannot vote twice.
@@ -97,7 +97,7 @@ test('L14: a node that lost everything is refused, and comes back once it was re
   expectFinds('admit-anyone', seeds(12, lostWritesByWipe));
 });
 
-test('L14: a node that was removed while it was cut off is told so when it comes back', () => {
+test('L14: a node that was removed while isolated learns of its removal when it reconnects', () => {
   const resets = [0, 1, 2, 4].map((b): Fault => ({ kind: 'reset', at: 5000, a: 3, b }));
   const { removals, refusedIdentities } = expectHolds([
     planOf(1, { nodes: 5, safetyMs: 9000 }, [

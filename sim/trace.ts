@@ -20,12 +20,15 @@ export class Trace {
   /** Called with every event as it happens; for `--verbose`. */
   listener: ((event: TraceEvent) => void) | null = null;
 
-  /** Equal for two runs in which the same things happened at the same times. */
+  /** A hash of all events so far. Two simulations with identical events have the same hash. */
   get hash(): string {
     return this.#hash.toString(16).padStart(8, '0');
   }
 
-  /** Records an event. If its detail is a function, only `key` represents it in the hash. */
+  /**
+   * Records an event. A `detail` function is called only for display, so its text is not hashed.
+   * Pass a `key` to be hashed in its place.
+   */
   add(event: TraceEvent, key = 0): void {
     this.#hash = fold(this.#hash, Math.floor(event.at * 1000));
     this.#hash = fold(this.#hash, (event.node << 16) ^ hashText(event.sign) ^ key);

@@ -2,9 +2,9 @@
 import { QuorliteError } from '../src/base/errors.ts';
 import type { Settle } from '../src/base/settle.ts';
 import type { OutgoingWrite, Writes, WrittenReply } from '../src/db/write.ts';
-import { type Step, workOfStep } from './asked.ts';
 import type { Steps } from './machine-kind.ts';
 import type { Op } from './model.ts';
+import { type Step, workOfStep } from './work-encoding.ts';
 
 /** Sends the requests in `steps`, which implement `op`. `settle` receives the last response. */
 export function runTransaction(

@@ -8,9 +8,9 @@ import type { Config } from '../src/raft/config.ts';
 import type { Role, SnapshotMark, Write } from '../src/raft/effects.ts';
 import type { Entry, HardState, Index, Term } from '../src/raft/entry.ts';
 import type { Message } from '../src/raft/message.ts';
+import type { GlobalLog } from './global-log.ts';
 import type { Level } from './history.ts';
 import type { LogMirror } from './mirror.ts';
-import type { Truth } from './truth.ts';
 
 /** Thrown when an invariant is violated. It ends the run. */
 export class Violation extends Error {
@@ -19,7 +19,7 @@ export class Violation extends Error {
   readonly invariant: string;
 
   constructor(invariant: string, message: string) {
-    super(`${invariant}: ${message}`);
+    super(`[${invariant}] ${message}`);
     this.invariant = invariant;
   }
 }
@@ -43,9 +43,11 @@ export type CoreSummary = Pick<CoreView, 'role' | 'term' | 'commit' | 'config'>;
 export interface WatchedNode {
   readonly number: number;
   readonly id: NodeId;
-  /** Everything the core handed to the journal. */
-  readonly handed: LogMirror;
-  /** The log as far as the journal has reported it durable. */
+  /**
+   * The node's log, including writes that were submitted to the journal but are not durable yet.
+   */
+  readonly submitted: LogMirror;
+  /** The part of the node's log that the journal has reported as durable. */
   readonly durable: LogMirror;
   /** Writes passed to the journal but not yet reported as durable. */
   readonly pending: Write[];
@@ -53,8 +55,8 @@ export interface WatchedNode {
   core: CoreView | null;
   applied: Index;
   /** The serial number of the current process. */
-  life: number;
-  /** The disk was corrupted or wiped, so acknowledged writes may be lost. */
+  lifetime: number;
+  /** True if the disk was corrupted or wiped, so acknowledged writes may be lost. */
   tainted: boolean;
   /** A database page was corrupted. The node may not have detected it yet. */
   hasCorruptPage: boolean;
@@ -63,20 +65,20 @@ export interface WatchedNode {
   /** How often the node's state was replaced by a snapshot. */
   replaced: number;
   /** The number of requests that the replica has not completed yet. */
-  owed: number;
+  pendingRequests: number;
 }
 
 /** The state of the simulation that the invariants can inspect. */
 export interface World {
   readonly nodes: readonly WatchedNode[];
-  readonly truth: Truth;
+  readonly globalLog: GlobalLog;
   readonly electionTimeoutMs: number;
   /** Returns global simulation time. */
   now(): number;
 }
 
 /** The state that a process recovered from its disk. */
-export interface Found {
+export interface RecoveredState {
   readonly hardState: HardState;
   readonly mark: SnapshotMark | null;
   readonly entries: readonly Entry[];
@@ -84,36 +86,39 @@ export interface Found {
   readonly recovering: string | null;
 }
 
-/** A rule that must hold at every step. Every method is optional; none may change anything. */
+/**
+ * A rule that must hold at every simulation step. Its handlers throw a `Violation` if it does not.
+ * They must not affect the simulated nodes.
+ */
 export interface Invariant {
   readonly id: string;
-  /** Called when a core passes a write to its journal, before it is added to `node.handed`. */
+  /** Called when a core passes a write to its journal, before it is added to `node.submitted`. */
   onWrite?(world: World, node: WatchedNode, journalWrite: JournalWrite): void;
-  /** The journal reported a write as durable. `node.durable` already includes it. */
+  /** Called when the journal reports a write as durable. `node.durable` already includes it. */
   onDurable?(world: World, node: WatchedNode, write: Write): void;
-  /** The core's status changed. `before` is null right after a process start. */
+  /** Called when the node's consensus status changes. `change.before` is null after a restart. */
   onCore?(world: World, node: WatchedNode, change: CoreChange): void;
   onApply?(world: World, node: WatchedNode, range: AppliedRange): void;
-  /** The node sends a Raft message. */
+  /** Called when the node sends a Raft message. */
   onSend?(world: World, node: WatchedNode, message: Message): void;
-  /** The node forwards entries along a chain. */
+  /** Called when the node forwards entries to the next member of a chain. */
   onForward?(world: World, node: WatchedNode, message: Forward): void;
-  /** The node receives a Raft message. */
+  /** Called when the node receives a Raft message. */
   onReceive?(world: World, node: WatchedNode, message: Message): void;
-  /** A node that was the leader finished a processing turn. */
+  /** Called after each event loop turn that the node began as the leader. */
   onTurn?(world: World, node: WatchedNode, core: CoreSummary): void;
-  /** A process reopened its data directory. `pending` writes had not been reported as durable. */
+  /** Called when a starting process has recovered its state from disk. */
   onRestart?(world: World, node: WatchedNode, start: Restart): void;
-  /** A command is about to be executed. */
-  onExecute?(world: World, node: WatchedNode, standing: Standing): void;
-  /** A read of a node's own state begins. */
+  /** Called just before the node executes a command. */
+  onExecute?(world: World, node: WatchedNode, status: ExecutionStatus): void;
+  /** Called when the node starts to read its local database. */
   onRead?(world: World, node: WatchedNode): void;
-  /** A node answered a read from its own state. */
+  /** Called when the node has answered a read from its local database. */
   onServed?(world: World, node: WatchedNode, read: ServedRead): void;
 }
 
 /** The status of a node at the time it executes a command. */
-export interface Standing {
+export interface ExecutionStatus {
   readonly role: Role;
   readonly term: Term;
   /** The term of the last applied entry; null if that entry is not in the log. */
@@ -123,8 +128,9 @@ export interface Standing {
 /** A read that a node answered. */
 export interface ServedRead {
   readonly level: Level;
-  /** The state version that the read saw, and the node's term when the read started. */
+  /** The log index of the state that the read saw. */
   readonly version: Index;
+  /** The node's term when the read started. */
   readonly term: Term;
 }
 
@@ -145,13 +151,14 @@ export interface AppliedRange {
   readonly entries: readonly Entry[];
   readonly after: Index;
   readonly through: Index;
-  /** Digests of the state before and after. */
+  /** The database digest before the entries were applied. */
   readonly before: string;
+  /** The database digest after the entries were applied. */
   readonly digest: string;
 }
 
-/** Describes a process start on a disk that already has data. */
+/** What a starting process found on disk, and the writes in progress when the last one ended. */
 export interface Restart {
-  readonly found: Found | null;
+  readonly found: RecoveredState | null;
   readonly pending: readonly Write[];
 }

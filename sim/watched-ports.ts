@@ -1,10 +1,10 @@
 import { must } from '../src/base/assert.ts';
 import type { NodeJournal } from '../src/host/node-ports.ts';
 import type { Machine } from '../src/replica/machine.ts';
-import type { Executions, Place } from './executions.ts';
+import type { Executions, EntryPosition } from './executions.ts';
 import type { Participant } from './participant.ts';
 
-/** Wraps a journal to report each write, and its becoming durable, to the invariants. */
+/** Wraps a journal to notify the invariants when a write is submitted and when it is durable. */
 export function watchJournal(
   participants: readonly Participant[],
   journal: NodeJournal,
@@ -112,7 +112,7 @@ export function watchMachine(
   };
 }
 
-function lastOf({ replica }: Participant): Place {
+function lastOf({ replica }: Participant): EntryPosition {
   const { core: raft } = must(
     replica,
     () => 'The state machine was used before its replica was created',

@@ -11,8 +11,8 @@ import type { Replica } from '../src/replica/replica.ts';
 import type { Counter } from './counters.ts';
 import type { Events } from './events.ts';
 import { type Hooks, hooksOf } from './hooks.ts';
-import { stateOf } from './inside.ts';
-import type { Life } from './life.ts';
+import { stateOf } from './internals.ts';
+import type { Lifetime } from './lifetime.ts';
 import type { Oracle } from './oracle.ts';
 import type { Participant } from './participant.ts';
 import { fold, hashText } from './random.ts';
@@ -30,17 +30,18 @@ import {
   type WatchedNode,
   type World,
 } from './watch.ts';
-import { isOfCore } from './wire.ts';
+import { isConsensusPacket } from './wire.ts';
 
 /**
- * The core's full status is read once per this many `onDrained` calls, even if it looks unchanged.
+ * Reading a node's full consensus status is slow, so it is skipped if the node looks unchanged. It
+ * is still read once in this many calls of `onDrained`.
  */
-const LOOK_EVERY = 16;
+const FULL_STATUS_EVERY = 16;
 
 /** Dispatches events to the invariants, the trace and the coverage counters. */
 export class Watch {
   readonly #world: World;
-  readonly #looks: number[] = [];
+  readonly #drainCounts: number[] = [];
   readonly #hooks: Hooks;
   readonly #oracle: Oracle;
   readonly #trace: Trace;
@@ -80,51 +81,55 @@ export class Watch {
   }
 
   /**
-   * Runs `tell` when global time reaches the process's time. A process that blocked on its disk is
-   * ahead of global time; if it dies before then, the event never happened and `tell` is skipped.
+   * Calls `notify` when global time catches up with the process's clock, which runs ahead after a
+   * blocking disk call. If the process crashes before then, the observed event never happened, and
+   * `notify` is not called.
    */
-  when(life: Life | null, tell: () => void): void {
-    if (life === null || life.time <= this.#events.now) {
-      tell();
+  when(lifetime: Lifetime | null, notify: () => void): void {
+    if (lifetime === null || lifetime.time <= this.#events.now) {
+      notify();
       return;
     }
-    this.#events.at(life.time, null, () => {
-      if (life.alive) tell();
+    this.#events.at(lifetime.time, null, () => {
+      if (lifetime.alive) notify();
     });
   }
 
   /**
-   * Called after the core's effects were carried out, when all its log changes have been passed to
-   * the journal. At other times the core may have changes that it has not emitted yet.
+   * Checks a node's status after its replica has passed all pending log changes to the journal. At
+   * any other time, the status could include entries that the invariants have not seen yet.
    */
   onDrained(node: Participant): void {
     const { replica, watched } = node;
     if (replica === null) return;
     if (watched.core?.role === 'leader') this.#onTurn(node, replica);
     if (!this.#mayHaveChanged(watched, replica)) return;
-    const owed = replica.outstanding;
+    const pendingRequests = replica.outstanding;
     const core = replica.core.status();
-    this.when(node.life, () => {
-      watched.owed = owed;
+    this.when(node.lifetime, () => {
+      watched.pendingRequests = pendingRequests;
       this.#onCore(watched, core);
     });
   }
 
   #onTurn(node: Participant, replica: Replica): void {
-    const core = glance(replica);
-    this.when(node.life, () => {
+    const core = summaryOf(replica);
+    this.when(node.lifetime, () => {
       for (const onTurn of this.#hooks.onTurn) onTurn(this.#world, node.watched, core);
     });
   }
 
-  /** A cheap test for status changes. It may notice `recovering` and the last index late. */
+  /**
+   * A cheap test of whether the node's consensus status has changed. A change of only the last log
+   * index or the `recovering` flag is noticed some calls later.
+   */
   #mayHaveChanged({ core, number }: WatchedNode, { core: raft, leadership }: Replica): boolean {
-    this.#looks[number] = ((this.#looks[number] ?? 0) + 1) % LOOK_EVERY;
+    this.#drainCounts[number] = ((this.#drainCounts[number] ?? 0) + 1) % FULL_STATUS_EVERY;
     return (
       core === null ||
-      // Always check a chain: when idle, it has no later turn in which to notice a change.
+      // Always check a chain member. An idle one is not called again, so a change would be missed.
       raft.protocol === 'chain' ||
-      this.#looks[number] === 0 ||
+      this.#drainCounts[number] === 0 ||
       raft.commit !== core.commit ||
       raft.currentTerm !== core.term ||
       raft.config !== core.config ||
@@ -144,25 +149,26 @@ export class Watch {
 
   onWrite(node: Participant, write: Write): void {
     const { watched } = node;
-    const core = node.replica === null ? null : glance(node.replica);
-    this.when(node.life, () => {
-      this.#onHanded(watched, { write, core });
+    const core = node.replica === null ? null : summaryOf(node.replica);
+    this.when(node.lifetime, () => {
+      this.#onSubmitted(watched, { write, core });
     });
   }
 
-  #onHanded(watched: WatchedNode, journalWrite: JournalWrite): void {
+  #onSubmitted(watched: WatchedNode, journalWrite: JournalWrite): void {
     const { write } = journalWrite;
     for (const onWrite of this.#hooks.onWrite) onWrite(this.#world, watched, journalWrite);
     const first = write.entries[0];
-    if (first !== undefined && first.index <= watched.handed.last) this.count('conflictsTruncated');
+    if (first !== undefined && first.index <= watched.submitted.last)
+      this.count('conflictsTruncated');
     if (write.compacted !== null) this.count('compactions');
-    watched.handed.apply(write);
+    watched.submitted.apply(write);
     watched.pending.push(write);
   }
 
   onDurable(node: Participant, write: Write): void {
     const { watched } = node;
-    this.when(node.life, () => {
+    this.when(node.lifetime, () => {
       watched.durable.apply(write);
       const at = watched.pending.indexOf(write);
       watched.pending.splice(0, at + 1);
@@ -172,7 +178,7 @@ export class Watch {
 
   onApply(node: Participant, range: Omit<AppliedRange, 'after'>): void {
     const { watched } = node;
-    this.when(node.life, () => {
+    this.when(node.lifetime, () => {
       const applied = { ...range, after: watched.applied };
       for (const onApply of this.#hooks.onApply) onApply(this.#world, watched, applied);
       watched.applied = range.through;
@@ -182,8 +188,8 @@ export class Watch {
   onExecute({ watched, replica, machine }: Participant): void {
     if (replica === null || machine === null) return;
     const { role, currentTerm: term } = replica.core;
-    const standing = { role, term, appliedTerm: replica.core.term(machine.applied) };
-    for (const onExecute of this.#hooks.onExecute) onExecute(this.#world, watched, standing);
+    const status = { role, term, appliedTerm: replica.core.term(machine.applied) };
+    for (const onExecute of this.#hooks.onExecute) onExecute(this.#world, watched, status);
   }
 
   onRead({ watched }: Participant): void {
@@ -194,12 +200,12 @@ export class Watch {
     for (const onServed of this.#hooks.onServed) onServed(this.#world, watched, read);
   }
 
-  /** The node found that its state is damaged. */
+  /** Called when a node detects that its database is corrupted. */
   onDamaged({ number, watched }: Participant): void {
     if (watched.damaged) return;
     watched.damaged = true;
     this.count('damagesFound');
-    this.trace(number, 'dm', `the state at ${watched.applied}`);
+    this.trace(number, 'dm', `at applied index ${watched.applied}`);
   }
 
   /** Called when a snapshot at index `applied` has replaced the node's state. */
@@ -212,22 +218,22 @@ export class Watch {
     watched.replaced++;
     this.count('snapshotsInstalled');
     this.trace(number, 'in', String(applied));
-    this.requireRight(node);
+    this.requireCorrectState(node);
     if (!damaged) return;
     this.count('damagesRepaired');
     if (applied >= before) return;
     throw new Violation(
       'I15',
-      `${node.id} is repaired by a snapshot at ${applied} but had already applied ${before}`,
+      `${node.id} is repaired by a snapshot at index ${applied}, below its applied index ${before}`,
     );
   }
 
   /** Checks that a member's state matches the committed log. */
-  requireRight({ id, machine }: Participant): void {
+  requireCorrectState({ id, machine }: Participant): void {
     if (machine === null) return;
-    this.#world.truth.agree(machine.applied, machine.digest, id);
+    this.#world.globalLog.requireDigest(machine.applied, machine.digest, id);
     const fault = this.#oracle.faultOf(machine);
-    if (fault !== null) throw new Violation('I5', `State Machine Safety: ${id}: ${fault}`);
+    if (fault !== null) throw new Violation('I5', `State Machine Safety: on ${id}, ${fault}`);
   }
 
   onRestart(node: WatchedNode, restart: Restart): void {
@@ -239,13 +245,13 @@ export class Watch {
     if (sent?.kind === 'version-query') this.count('versionQueries');
     if (sent?.kind === 'fenced') this.count('removalsAcknowledged');
     if (sent?.kind === 'forward') {
-      this.when(node.life, () => {
+      this.when(node.lifetime, () => {
         for (const onForward of this.#hooks.onForward) onForward(this.#world, node.watched, sent);
       });
     }
     if (packet.kind !== 'raft') return;
     const { message } = packet;
-    this.when(node.life, () => {
+    this.when(node.lifetime, () => {
       for (const onSend of this.#hooks.onSend) onSend(this.#world, node.watched, message);
     });
     if (message.kind === 'timeout-now' && node.replica !== null) {
@@ -275,7 +281,7 @@ export class Watch {
         at: this.#world.now(),
         node: node.number,
         sign: signOfRole[after.role],
-        detail: `term ${after.term}, log to ${after.last}, commit ${after.commit}`,
+        detail: `term ${after.term}, last index ${after.last}, commit ${after.commit}`,
       });
       if (after.role === 'leader' && before?.role !== 'leader') this.count('elections');
     }
@@ -299,7 +305,7 @@ const signOfRole: Record<CoreView['role'], string> = {
   learner: 'N ',
 };
 
-function glance({ core: raft }: Replica): CoreSummary {
+function summaryOf({ core: raft }: Replica): CoreSummary {
   return { role: raft.role, term: raft.currentTerm, commit: raft.commit, config: raft.config };
 }
 
@@ -322,7 +328,7 @@ function keyOf(message: Message): number {
 
 function chainMessageOf(packet: Packet): ChainMessage | null {
   if (packet.kind !== 'note') return null;
-  return isOfCore(packet) ? decodeChainMessage(packet.body, { from: '', to: '' }) : null;
+  return isConsensusPacket(packet) ? decodeChainMessage(packet.body, { from: '', to: '' }) : null;
 }
 
 function describe(packet: Packet): string {

@@ -19,18 +19,18 @@ export function throughCodec(packet: Packet, from: NodeId, to: NodeId): Packet {
     frames.push(frame);
     return true;
   });
-  assert(problem === null, () => `Cannot read back a frame: ${problem}`);
-  const frame = must(frames[0], () => `No frame was decoded for a ${packet.kind}`);
+  assert(problem === null, () => `Cannot decode a frame that was just encoded: ${problem}`);
+  const frame = must(frames[0], () => `No frame was decoded for a ${packet.kind} packet`);
   const decoded = decodePacket(frame, { from, to });
   assert(
     typeof decoded !== 'string',
-    () => `Cannot read back a ${packet.kind}: ${JSON.stringify(decoded)}`,
+    () => `Cannot decode an encoded ${packet.kind} packet: ${JSON.stringify(decoded)}`,
   );
   return decoded;
 }
 
 /** Whether `packet` is a consensus message, which may be lost, duplicated or reordered. */
-export function isOfCore(packet: Packet): boolean {
+export function isConsensusPacket(packet: Packet): boolean {
   if (packet.kind !== 'note') return packet.kind === 'raft';
   return packet.topic === TOPIC.chain || packet.topic === TOPIC.chainEntries;
 }

@@ -50,9 +50,9 @@ export class Workload {
   }
 
   start(): void {
-    const { setup, chance } = this.#cluster;
+    const { setup, randomness } = this.#cluster;
     for (let client = 0; client < setup.clients; client++) {
-      this.#think(client, chance.stream(STREAM.client, this.group.id * 64 + client), 0);
+      this.#think(client, randomness.stream(STREAM.client, this.group.id * 64 + client), 0);
     }
   }
 
@@ -74,7 +74,7 @@ export class Workload {
   #act(client: number, draw: Draw, round: number): void {
     const { events, setup } = this.#cluster;
     const { participants } = this.group;
-    const op = this.#invent(draw, client * 1_000_000 + round);
+    const op = this.#drawOperation(draw, client * 1_000_000 + round);
     const drawn = levelOf(op, draw);
     // A chain has no weak reads: it answers them as linearizable ones.
     const level = drawn === 'weak' && this.group.chain !== null ? 'linearizable' : drawn;
@@ -116,7 +116,7 @@ export class Workload {
   ): void {
     const { events, count } = this.#cluster;
     const { watch } = this.group;
-    const { number, life, client: port } = participant;
+    const { number, lifetime, client: port } = participant;
     const { level } = record;
     let isOver = port === null;
     const end = (): boolean => {
@@ -144,7 +144,7 @@ export class Workload {
     });
     port?.ask(request, (answer) => {
       // A process that blocked on its disk may crash before the response is sent.
-      watch.when(life, () => {
+      watch.when(lifetime, () => {
         if (!end()) return;
         // A failed retry does not prove that the earlier attempts had no effect.
         const isLater = left < TRIES - 1;
@@ -187,7 +187,7 @@ export class Workload {
     if (level === 'none') count('staleReads');
   }
 
-  #invent(draw: Draw, unique: number): Op {
+  #drawOperation(draw: Draw, unique: number): Op {
     const key = `k${draw.below(this.#cluster.setup.keys)}`;
     switch (draw.below(10)) {
       case 0:
@@ -232,6 +232,6 @@ function levelOf(op: Op, draw: Draw): Level {
 }
 
 function show({ client, op, level, outcome, result, index }: Record): string {
-  const said = `${outcome} ${JSON.stringify(result)} @${index}`;
-  return `client ${client} ${JSON.stringify(op)} ${level}: ${said}`;
+  const response = `${outcome} ${JSON.stringify(result)} @${index}`;
+  return `client ${client} ${JSON.stringify(op)} ${level}: ${response}`;
 }

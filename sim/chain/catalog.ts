@@ -7,7 +7,7 @@ import type { ChainCatalog } from '../../src/host/chains/record.ts';
 import { FIRST_GROUP } from '../../src/host/node-ports.ts';
 import type { Index, Position, Term } from '../../src/raft/entry.ts';
 import type { Replica } from '../../src/replica/replica.ts';
-import type { Truth } from '../truth.ts';
+import type { GlobalLog } from '../global-log.ts';
 
 /** The simulated latency of a catalog read. */
 const READ_MS = 0.5;
@@ -20,20 +20,20 @@ const SAVE_MS = 2000;
  */
 export class SimulatedCatalog {
   policy: ChainPolicy;
-  readonly #truth: Truth;
+  readonly #globalLog: GlobalLog;
   /** The layouts that leaders have appended, committed or not, in index order. */
   readonly #saves: (Position & { readonly layout: Layout })[] = [];
 
-  constructor(truth: Truth, policy: Partial<ChainPolicy>) {
-    this.#truth = truth;
+  constructor(globalLog: GlobalLog, policy: Partial<ChainPolicy>) {
+    this.#globalLog = globalLog;
     this.policy = { ...DEFAULT_POLICY, ...policy };
   }
 
-  /** The layouts that were stored up to entry `through`, oldest first. */
+  /** Returns the chain layouts committed up to log index `through`, oldest first. */
   layouts(through: Index = Infinity): readonly Layout[] {
     const stored: Layout[] = [];
     for (const { index, term, layout } of this.#saves) {
-      const isCommitted = index <= through && this.#truth.committed[index - 1]?.term === term;
+      const isCommitted = index <= through && this.#globalLog.committed[index - 1]?.term === term;
       if (isCommitted && layout.revision === stored.length + 1) stored.push(layout);
     }
     return stored;
@@ -47,7 +47,10 @@ export class SimulatedCatalog {
     return this.layouts().find((layout) => layout.epoch === epoch) ?? null;
   }
 
-  /** Connects the chains of a process to the catalog in its replica of the cluster's group. */
+  /**
+   * Gives a process's `chains` access to this catalog. They save layouts through `replica`, the
+   * process's replica of the main group, and are notified whenever it applies entries.
+   */
   attach(chains: Chains, replica: Replica, clock: Clock): void {
     const save: ChainCatalog['save'] = (layouts, done) => {
       const run = (): Uint8Array => {

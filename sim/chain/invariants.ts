@@ -12,18 +12,22 @@ export function chainInvariants(
   return [durablePrefix(catalog), onAllDisks(catalog), fenced(group), complete(catalog)];
 }
 
-/** I19: an entry that a member reports as durable is on its disk and on all its predecessors'. */
+/**
+ * I19: if a chain member reports an entry as durable, the entry is on that member's disk and on the
+ * disks of all members before it in the chain.
+ */
 function durablePrefix(catalog: SimulatedCatalog): Invariant {
   return {
     id: 'I19',
     onForward: (world, node, { epoch, durable }) => {
-      if (node.handed.termAt(durable) !== epoch) return;
+      if (node.submitted.termAt(durable) !== epoch) return;
       const order = catalog.ofEpoch(epoch)?.order ?? [];
-      // In a later epoch, a node may have replaced uncommitted entries.
+      // Skip nodes that are already in a later epoch. They may have replaced this entry if it was
+      // not committed.
       const before = order
         .slice(0, idsOf(order).indexOf(node.id) + 1)
         .filter(
-          ({ id }) => !world.nodes.some((one) => one.id === id && one.handed.lastTerm > epoch),
+          ({ id }) => !world.nodes.some((one) => one.id === id && one.submitted.lastTerm > epoch),
         );
       const missing = lacking(world, before, durable, epoch);
       if (missing === null) return;
@@ -35,13 +39,16 @@ function durablePrefix(catalog: SimulatedCatalog): Invariant {
   };
 }
 
-/** I20: a committed entry is on the disk of every member of its epoch, which has enough members. */
+/**
+ * I20: an entry is committed only if the chain has its minimum number of members, and every member
+ * of that epoch has the entry on disk.
+ */
 function onAllDisks(catalog: SimulatedCatalog): Invariant {
   let checked: Index = 0;
   return {
     id: 'I20',
     onCore: (world, node, { after: { commit } }) => {
-      const epoch = node.handed.termAt(commit);
+      const epoch = node.submitted.termAt(commit);
       if (commit <= checked || epoch === null) return;
       checked = commit;
       const layout = catalog.ofEpoch(epoch);
@@ -50,7 +57,7 @@ function onAllDisks(catalog: SimulatedCatalog): Invariant {
       if (isShort(layout))
         throw new Violation('I20', `${text}, but that epoch has too few members`);
       const missing = lacking(world, layout.order, commit, epoch);
-      if (missing !== null) throw new Violation('I20', `${text}; ${missing} has not stored it`);
+      if (missing !== null) throw new Violation('I20', `${text}, but ${missing} has not stored it`);
     },
   };
 }
@@ -62,8 +69,8 @@ function onAllDisks(catalog: SimulatedCatalog): Invariant {
 function fenced(group: { readonly participants: readonly Participant[] }): Invariant {
   return {
     id: 'I21',
-    onCore: ({ truth }) => {
-      const { commit, committed } = truth;
+    onCore: ({ globalLog }) => {
+      const { commit, committed } = globalLog;
       const tails = [];
       for (const participant of group.participants) {
         const core = participant.replica?.core;
@@ -74,7 +81,8 @@ function fenced(group: { readonly participants: readonly Participant[] }): Invar
             `${participant.id} would answer a read without entry ${commit}`,
           );
         }
-        // A process blocked on its disk runs ahead of global time, and so does its commit index.
+        // Ignore a tail whose commit index is above the global one. Its process is blocked on the
+        // disk, so its state belongs to a time that the simulation has not reached yet.
         const isTail = core.config.voters.at(-1) === participant.id && core.commit <= commit;
         if (isTail && core.report().hasBegun) tails.push(participant.id);
       }
@@ -83,12 +91,12 @@ function fenced(group: { readonly participants: readonly Participant[] }): Invar
   };
 }
 
-/** I22 (last serving node rule): the head and every candidate for head have all commits. */
+/** I22: the head, and every node that may become the head, has all committed entries on disk. */
 function complete(catalog: SimulatedCatalog): Invariant {
   return {
     id: 'I22',
     onCore: (world) => {
-      const { commit, committed } = world.truth;
+      const { commit, committed } = world.globalLog;
       const { complete: nodes = [], order = [] } = catalog.newest ?? {};
       const term = committed[commit - 1]?.term ?? 0;
       const missing = lacking(world, [...nodes, ...order.slice(0, 1)], commit, term);

@@ -22,27 +22,30 @@ const BUSY: Partial<Setup> = {
   delayMsMean: 5,
 };
 
-/** A scenario on a busy chain of three. */
+/** Builds a scenario that injects `faults` into a three-node chain under load. */
 export function scenario(faults: readonly Fault[], setup: Partial<Setup> = {}): Scenario {
   return { setup: { ...BUSY, ...setup }, faults };
 }
 
-/** A node that its clients still reach is cut off from all other nodes. */
+/** Returns a fault that isolates `node` from all other nodes. Clients can still reach it. */
 export function cutOff(at: number, node: Target): Fault {
   return { kind: 'isolate', at, node, way: 'both', forMs: 1500 };
 }
 
-/** A machine loses power in the middle of a sync. */
+/** Returns a fault that cuts the power of `node` in the middle of a disk sync. */
 export function powerOff(at: number, node: Target, downMs = 300): Fault {
   return { kind: 'crash', at, node, how: 'machine', downMs, midSync: true };
 }
 
-/** Reorders the chain to each given order in turn, one every 600 ms. */
+/** Returns faults that reorder the chain every 600 ms. Each argument is one order of nodes. */
 export function orders(...list: readonly (readonly number[])[]): Fault[] {
   return list.map((order, nth) => ({ kind: 'chain-order', at: 1500 + 600 * nth, order }));
 }
 
-/** Each node in turn is removed while it is cut off, and so still holds its lease. */
+/**
+ * Removes each node from the chain in turn while that node is isolated. The node does not learn of
+ * its removal, so it still considers its lease valid.
+ */
 export const SILENT_REMOVALS: Scenario = scenario(
   [
     ...orders([0, 1, 2], [0, 1], [0, 1, 2], [1, 2], [0, 1, 2], [0, 2]),

@@ -15,9 +15,11 @@ import { readyLeader } from './ready-leader.ts';
 import { stateMachineSafety } from './state-machine-safety.ts';
 
 /**
- * Creates the invariants that are checked at every step of a run, in order. I10 to I12 check whole
- * histories (`linearizable.ts`, `exactly-once.ts`, `convergence.ts`); I14 needs the cores
- * themselves (`lease-exclusion.ts`).
+ * Creates the invariants that are checked after every simulation step.
+ *
+ * I10 to I12 are not included, because they are checked at the end (`linearizable.ts`,
+ * `exactly-once.ts`, `convergence.ts`). The caller adds I14 (`lease-exclusion.ts`), which needs
+ * direct access to the Raft instances.
  */
 export function stepInvariants(kind: MachineKind): Invariant[] {
   return [

@@ -1,7 +1,7 @@
 import { type Invariant, Violation } from '../watch.ts';
 
 /** Maximum pending requests per node. This is far more than the simulated clients can send. */
-const OWED_MAX = 2000;
+const PENDING_REQUESTS_MAX = 2000;
 
 /** Maximum number of uncommitted entries on a node. */
 const UNCOMMITTED_MAX = 20_000;
@@ -11,8 +11,8 @@ export function boundedResources(): Invariant {
   return {
     id: 'I13',
     onCore: (_world, node, { after }) => {
-      if (node.owed > OWED_MAX) {
-        throw new Violation('I13', `${node.id} has ${node.owed} pending requests`);
+      if (node.pendingRequests > PENDING_REQUESTS_MAX) {
+        throw new Violation('I13', `${node.id} has ${node.pendingRequests} pending requests`);
       }
       if (after.last - after.commit > UNCOMMITTED_MAX) {
         throw new Violation(

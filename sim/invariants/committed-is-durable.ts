@@ -4,27 +4,31 @@ import type { Index } from '../../src/raft/entry.ts';
 import { type Invariant, Violation, type WatchedNode, type World } from '../watch.ts';
 
 /**
- * I6: when a leader commits an entry, it is on the disks of a majority (of both halves of a joint
- * configuration). This check also records each committed entry in the global log.
+ * I6: when a leader commits an entry, a majority of the voters has it on disk. In a joint
+ * configuration this must hold for both the old and the new voters. This check also records each
+ * committed entry in the global log.
  */
 export function committedIsDurable(): Invariant {
-  /** The highest index checked. The global log can be ahead, since applying also extends it. */
+  /**
+   * The highest index whose durability has been checked. The length of the global log cannot be
+   * used for this, because the I5 check also adds entries to it.
+   */
   let durable: Index = 0;
   return {
     id: 'I6',
     onCore: (world, node, { before, after }) => {
-      const from = Math.max(before?.commit ?? 0, node.handed.mark.index);
+      const from = Math.max(before?.commit ?? 0, node.submitted.mark.index);
       for (let index = from + 1; index <= after.commit; index++) {
-        const term = node.handed.termAt(index);
-        const hash = node.handed.hashAt(index);
+        const term = node.submitted.termAt(index);
+        const hash = node.submitted.hashAt(index);
         if (term === null || hash === null) {
           throw new Violation(
             'I6',
-            `${node.id} has commit index ${after.commit}, but its log ends at ${node.handed.last}`,
+            `${node.id} commits entry ${after.commit}, but its log ends at ${node.submitted.last}`,
           );
         }
         const isNew = index > durable;
-        world.truth.decide(index, { term, hash, decidedIn: after.term }, node.id);
+        world.globalLog.recordCommit(index, { term, hash, committedInTerm: after.term }, node.id);
         const configs = [before?.config ?? after.config, after.config];
         if (!isNew) continue;
         requireDurable(world, node, { index, term, configs });
@@ -41,7 +45,8 @@ function requireDurable(
 ): void {
   const { index, term, configs } = what;
   const holders = new Set<NodeId>(
-    // Count a wiped or corrupted disk too: it may have had the entry when it acknowledged.
+    // Also count a node whose disk was wiped or corrupted. It may have lost the entry after
+    // acknowledging it.
     world.nodes
       .filter(({ durable, tainted }) => tainted || durable.holds(index, term))
       .map(({ id }) => id),

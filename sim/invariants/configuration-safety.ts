@@ -3,23 +3,25 @@ import type { Index } from '../../src/raft/entry.ts';
 import { type CoreSummary, type Invariant, Violation, type WatchedNode } from '../watch.ts';
 
 /**
- * I9: a leader appends a configuration only after committing the previous one and an entry of its
- * own term, and all majorities of consecutive configurations overlap (thesis 4.1, 4.3). Without the
- * own-term rule, two leaders could derive different configurations from the same one, with
- * majorities that do not overlap (Ongaro, raft-dev 2015).
+ * I9: a leader appends a configuration only after it has committed both the previous configuration
+ * and an entry of its own term. Any two majorities of consecutive configurations overlap (Raft
+ * thesis 4.1, 4.3).
+ *
+ * Without the entry of its own term, two leaders could derive different configurations from the
+ * same one, with majorities that do not overlap (Ongaro, raft-dev 2015).
  */
 export function configurationSafety(): Invariant {
-  const lastConfigAt = new Map<number, { readonly life: number; readonly index: Index }>();
+  const lastConfigAt = new Map<number, { readonly lifetime: number; readonly index: Index }>();
   return {
     id: 'I9',
     onWrite: (_world, node, { write, core }) => {
       for (const entry of write.entries) {
         if (entry.kind !== 'config') continue;
         const before = lastConfigAt.get(node.number);
-        lastConfigAt.set(node.number, { life: node.life, index: entry.index });
+        lastConfigAt.set(node.number, { lifetime: node.lifetime, index: entry.index });
         if (core?.role !== 'leader' || entry.term !== core.term) continue;
         requireOwnCommit(node, core, entry.index);
-        if (before?.life !== node.life || before.index >= entry.index) continue;
+        if (before?.lifetime !== node.lifetime || before.index >= entry.index) continue;
         const commit = Math.max(core.commit, write.commit);
         if (before.index <= commit) continue;
         throw new Violation(
@@ -32,18 +34,18 @@ export function configurationSafety(): Invariant {
     onCore: (_world, node, { before, after }) => {
       if (before === null || before.config === after.config) return;
       if (after.role !== 'leader' || before.role !== 'leader') return;
-      if (meet(before.config, after.config)) return;
+      if (quorumsOverlap(before.config, after.config)) return;
       throw new Violation(
         'I9',
         `${node.id} changes the configuration from ${show(before.config)} to ` +
-          `${show(after.config)}: two majorities might not overlap`,
+          `${show(after.config)}, whose majorities might not overlap`,
       );
     },
   };
 }
 
 function requireOwnCommit(node: WatchedNode, core: CoreSummary, index: Index): void {
-  if (node.handed.termAt(core.commit) === core.term) return;
+  if (node.submitted.termAt(core.commit) === core.term) return;
   throw new Violation(
     'I9',
     `${node.id} adds a configuration at index ${index} before an entry of its ` +
@@ -52,7 +54,7 @@ function requireOwnCommit(node: WatchedNode, core: CoreSummary, index: Index): v
 }
 
 /** Whether every quorum of one configuration shares a member with every quorum of the other. */
-export function meet(left: Config, right: Config): boolean {
+export function quorumsOverlap(left: Config, right: Config): boolean {
   const ids = [
     ...new Set([left, right].flatMap((config) => [...config.voters, ...config.votersOutgoing])),
   ];

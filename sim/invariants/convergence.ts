@@ -15,18 +15,21 @@ export interface Leadership {
 }
 
 /**
- * I12: after all faults are healed, a group has a leader, all members have applied the whole log
- * and have the same content, and no request is pending. Returns null if so, otherwise the reason.
- * With `insist` it throws instead, or returns `unavailable` if too few intact disks remain.
+ * I12: after all faults have ended, the group has a leader, all members have applied the whole log
+ * and have the same content, and no request is pending. Returns null if this holds, and otherwise
+ * describes the unmet condition.
+ *
+ * If `isFinal` is true, an unmet condition throws. The exception is a group with too few intact
+ * disks to recover, for which the result is `unavailable`.
  */
-export function requireConvergence(clients: Workload, insist: boolean): string | null {
+export function requireConvergence(clients: Workload, isFinal: boolean): string | null {
   const { group } = clients;
   const missing = whatIsMissing(clients);
-  if (missing === null || !insist) return missing;
+  if (missing === null || !isFinal) return missing;
   if (isUnavailable(group)) return 'unavailable';
   throw new Violation(
     'I12',
-    `Convergence: group ${group.id} did not recover after all faults ended: ${missing}`,
+    `Group ${group.id} did not recover after all faults ended: ${missing}`,
   );
 }
 
@@ -55,11 +58,11 @@ export function requireStability(group: SimulatedGroup, before: Leadership | nul
 }
 
 function whatIsMissing({ group, waiting }: Workload): string | null {
-  const { truth, participants } = group;
+  const { globalLog, participants } = group;
   const leader = group.leader();
   if (leader?.watched.core === null || leader === null) return 'there is no leader';
   const { commit, config } = leader.watched.core;
-  if (commit < truth.commit) return `the leader ${leader.id} has uncommitted entries`;
+  if (commit < globalLog.commit) return `the leader ${leader.id} is behind the global commit index`;
   const joining = group.chain?.newest?.joining.find(({ id }) =>
     participants.some((participant) => participant.id === id && !participant.node.retired),
   );
@@ -67,13 +70,13 @@ function whatIsMissing({ group, waiting }: Workload): string | null {
   for (const { id } of config.members) {
     const participant = participants.find((candidate) => candidate.id === id);
     if (participant === undefined || participant.node.retired) continue;
-    const { life, machine, watched } = participant;
+    const { lifetime, machine, watched } = participant;
     const state = participant.isWitness ? participant.replica : machine;
-    if (life === null || state === null) return `${id} is not running`;
+    if (lifetime === null || state === null) return `${id} is not running`;
     if (state.applied !== commit)
       return `${id} has applied ${state.applied} of ${commit} committed entries`;
-    if (machine !== null) truth.agree(commit, machine.digest, id);
-    if (watched.owed > 0) return `${id} has ${watched.owed} pending requests`;
+    if (machine !== null) globalLog.requireDigest(commit, machine.digest, id);
+    if (watched.pendingRequests > 0) return `${id} has ${watched.pendingRequests} pending requests`;
     if (watched.damaged) return `${id} is waiting for a snapshot to repair its state`;
     if (watched.core?.recovering === true) return `${id} is still recovering`;
   }
@@ -81,8 +84,8 @@ function whatIsMissing({ group, waiting }: Workload): string | null {
   const difference = differenceOf(holders.map(({ machine }) => machine?.history() ?? null));
   if (difference !== null) return `the changes of entry ${difference} differ between nodes`;
   const stray = participants.find(
-    ({ life, node, watched }) =>
-      life !== null && !node.retired && watched.core?.config.voters.length === 0,
+    ({ lifetime, node, watched }) =>
+      lifetime !== null && !node.retired && watched.core?.config.voters.length === 0,
   );
   if (stray !== undefined) return `${stray.id} was admitted but has no configuration`;
   if (waiting > 0) return `${waiting} clients are still waiting`;
@@ -112,7 +115,7 @@ function isUnavailable({ participants, chain }: SimulatedGroup): boolean {
     // its minimum size.
     const main = participants[0]?.node.participants[0]?.group;
     const { complete = [], order = [], joining = [], minimum = 0 } = chain.newest ?? {};
-    const running = participants.filter(({ node, life }) => !node.retired && life !== null);
+    const running = participants.filter(({ node, lifetime }) => !node.retired && lifetime !== null);
     const whole = running.filter(({ watched }) => !watched.tainted && !watched.damaged);
     const count = (nodes: readonly ChainNode[], among: readonly Participant[]): number =>
       nodes.filter(({ id }) => among.some((participant) => participant.id === id)).length;
@@ -127,7 +130,9 @@ function isUnavailable({ participants, chain }: SimulatedGroup): boolean {
     const whole = voters.filter((id) => {
       const participant = participants.find((candidate) => candidate.id === id);
       if (participant === undefined) return false;
-      return !participant.node.retired && !participant.watched.tainted && participant.life !== null;
+      return (
+        !participant.node.retired && !participant.watched.tainted && participant.lifetime !== null
+      );
     });
     return whole.length <= voters.length / 2;
   });

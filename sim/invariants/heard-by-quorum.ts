@@ -3,17 +3,21 @@ import type { Config } from '../../src/raft/config.ts';
 import { type CoreSummary, type Invariant, Violation } from '../watch.ts';
 
 /**
- * How many election timeouts a leader may last without a quorum. It checks once per timeout, so
- * detection can take two. Its clock may run at half speed, and a check may be one tick late.
+ * How many election timeouts a node may stay leader without hearing from a quorum. A leader checks
+ * once per timeout, so it can take two timeouts to notice. A clock at half speed doubles that, and
+ * one more allows for a late check.
  */
 const TIMEOUTS_MAX = 5;
 
-/** The gap between two turns counts as at most this fraction of an election timeout. */
+/**
+ * A stalled leader cannot step down. A pause between two of its event loop turns therefore counts
+ * as at most this fraction of an election timeout.
+ */
 const STALL_SHARE = 0.2;
 
 /** The tracked state of one leader. */
 interface Leadership {
-  readonly life: number;
+  readonly lifetime: number;
   readonly term: number;
   readonly config: Config;
   /** Milliseconds spent as leader, excluding most of the time that the process was stalled. */
@@ -45,11 +49,11 @@ export function heardByQuorum(): Invariant {
         return;
       }
       const now = world.now();
-      if (leadership === undefined || !isSame(leadership, node.life, core)) {
+      if (leadership === undefined || !isSame(leadership, node.lifetime, core)) {
         const { term, config } = core;
         const heard = new Map<NodeId, number>();
         leaderships.set(node.number, {
-          life: node.life,
+          lifetime: node.lifetime,
           term,
           config,
           awakeMs: 0,
@@ -72,8 +76,10 @@ export function heardByQuorum(): Invariant {
   };
 }
 
-function isSame(leadership: Leadership, life: number, { term, config }: CoreSummary): boolean {
-  return leadership.life === life && leadership.term === term && leadership.config === config;
+function isSame(leadership: Leadership, lifetime: number, { term, config }: CoreSummary): boolean {
+  return (
+    leadership.lifetime === lifetime && leadership.term === term && leadership.config === config
+  );
 }
 
 function isHeard({ config, heard }: Leadership, self: NodeId, since: number): boolean {

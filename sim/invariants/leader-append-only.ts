@@ -6,13 +6,13 @@ export function leaderAppendOnly(): Invariant {
     id: 'I2',
     onWrite: (_world, node, { write, core }) => {
       const first = write.entries[0];
-      const { handed } = node;
+      const { submitted } = node;
       if (first === undefined || core?.role !== 'leader' || core.term !== first.term) return;
-      if (handed.lastTerm !== core.term || first.index > handed.last) return;
+      if (submitted.lastTerm !== core.term || first.index > submitted.last) return;
       throw new Violation(
         'I2',
         `Leader Append-Only: ${node.id} leads term ${core.term} and replaces entry ` +
-          `${first.index} of its own log, which ends at index ${handed.last}`,
+          `${first.index} of its own log, which ends at index ${submitted.last}`,
       );
     },
   };

@@ -1,8 +1,9 @@
 import { type Invariant, Violation } from '../watch.ts';
 
 /**
- * I3, Log Matching (Raft figure 3): entries of the same index and term are the same, and so is
- * everything before them. Each entry is compared with what any node ever had at (index, term).
+ * I3, Log Matching (Raft figure 3): if two logs have an entry with the same index and term, they
+ * are identical up to that entry. Each written entry is compared with the first entry that any node
+ * wrote with that index and term.
  */
 export function logMatching(): Invariant {
   return {
@@ -14,16 +15,16 @@ export function logMatching(): Invariant {
       let previous =
         installed !== null && first.index === installed.index + 1
           ? installed.term
-          : node.handed.termAt(first.index - 1);
+          : node.submitted.termAt(first.index - 1);
       for (const entry of entries) {
         if (previous === null) {
           throw new Violation(
             'I3',
             `Log Matching: ${node.id} writes entry ${entry.index} after a gap: its log ends at ` +
-              `${node.handed.last}`,
+              `${node.submitted.last}`,
           );
         }
-        world.truth.know(entry, previous, node.id);
+        world.globalLog.recordEntry(entry, previous, node.id);
         previous = entry.term;
       }
     },

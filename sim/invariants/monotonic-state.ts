@@ -2,8 +2,8 @@ import type { HardState } from '../../src/raft/entry.ts';
 import { type Invariant, Violation, type WatchedNode } from '../watch.ts';
 
 /**
- * I7: term, commit index and applied index never decrease while a process runs. A node never votes
- * twice in one term, even across restarts.
+ * I7: a node's term and commit index never decrease while its process runs. A node never votes for
+ * two candidates in one term, even across restarts.
  */
 export function monotonicState(): Invariant {
   return {
@@ -27,7 +27,7 @@ export function monotonicState(): Invariant {
 }
 
 function requireForward(node: WatchedNode, next: HardState): void {
-  const { term, vote } = node.handed.hardState;
+  const { term, vote } = node.submitted.hardState;
   if (next.term < term) {
     throw new Violation('I7', `${node.id} writes term ${next.term} after the higher term ${term}`);
   }

@@ -1,6 +1,6 @@
 import type { Write } from '../../src/raft/effects.ts';
 import type { Message } from '../../src/raft/message.ts';
-import type { Found } from '../watch.ts';
+import type { RecoveredState } from '../watch.ts';
 import { type Invariant, type Restart, Violation, type WatchedNode } from '../watch.ts';
 
 /**
@@ -23,10 +23,11 @@ export function noUndurablePromises(): Invariant {
       // A corrupted disk may have lost any data, so it is not checked here.
       if (start.found === null || node.tainted) return;
       if (start.found.recovering !== null) {
-        // If a crash alone forced recovery mode, a cluster could not restart after a power loss.
+        // A crash alone must not put a node into recovery mode. Such a node cannot vote, so a
+        // cluster could never elect a leader after all its nodes lost power.
         throw new Violation(
           'I8',
-          `${node.id} is recovering without disk corruption: ${start.found.recovering}`,
+          `${node.id} starts in recovery mode despite an intact disk: ${start.found.recovering}`,
         );
       }
       requireKept(node, start, start.found);
@@ -55,7 +56,7 @@ function missingFor(node: WatchedNode, message: Message): string | null {
   }
 }
 
-function requireKept(node: WatchedNode, { pending }: Restart, found: Found): void {
+function requireKept(node: WatchedNode, { pending }: Restart, found: RecoveredState): void {
   const { durable } = node;
   const states = [durable.hardState, ...pending.flatMap(({ hardState }) => hardState ?? [])];
   const { term, vote } = found.hardState;

@@ -13,14 +13,14 @@ export function readyLeader(): Invariant {
     id: 'I18',
     onCore: (world, _node, { after }) => {
       if (after.role !== 'leader' || floors.has(after.term)) return;
-      floors.set(after.term, world.truth.commit);
+      floors.set(after.term, world.globalLog.commit);
     },
     onExecute: (_world, node, { role, term, appliedTerm }) => {
       if (role === 'leader' && appliedTerm === term) return;
       throw new Violation(
         'I18',
-        `${node.id} executes a command as ${role} of term ${term} on a state of term ` +
-          String(appliedTerm),
+        `${node.id} executes a command as ${role} of term ${term}, ` +
+          `but its last applied entry has term ${String(appliedTerm)}`,
       );
     },
     onServed: (_world, node, { level, version, term }) => {

@@ -7,7 +7,7 @@ import { CLUSTER_GROUP } from '../../src/host/node-ports.ts';
 import type { Pending } from '../../src/replica/proposals.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import { cutOff, orders, powerOff, scenario, SILENT_REMOVALS } from '../chain/scenarios.ts';
-import { chainStateOf } from '../inside.ts';
+import { chainStateOf } from '../internals.ts';
 import type { Mutation } from '../mutations.ts';
 
 const CUT_OFF = scenario([cutOff(2000, 'tail'), cutOff(4200, 'head')]);
@@ -113,7 +113,8 @@ const BUGS: readonly Omit<Mutation, 'seeds'>[] = [
     what: 'a new member answers reads before it has the first entry of its epoch',
     ...JOINS,
     ...onCore((core, state) => {
-      // Joining before catching up is slow, but safe. Serving reads that early is not.
+      // Let the node join before it has caught up. That alone is safe; the bug is that it also
+      // serves reads.
       const report = core.report.bind(core);
       core.report = () => ({ ...report(), isCaughtUp: true });
       before(core, 'setLayout', (_layout, _cluster, now) => core.confirmLayout(now - 10));
@@ -196,7 +197,7 @@ const BUGS: readonly Omit<Mutation, 'seeds'>[] = [
   },
   {
     name: 'chain-only-tail-syncs',
-    what: 'the tail commits entries that only it has stored',
+    what: 'the tail commits entries that the other members have not synced yet',
     ...scenario(
       [
         { kind: 'disk-slow', at: 2000, node: 'head', forMs: 3000, factor: 30 },
@@ -233,7 +234,7 @@ const BUGS: readonly Omit<Mutation, 'seeds'>[] = [
       ]),
       { sync: 'background', clients: 8, longPercent: 0 },
     ),
-    // The coordinator does not notice the restart either.
+    // Keep the coordinator from starting a new epoch when the head restarts.
     ...onCatalog((catalog) => ({
       ...catalog,
       save: (layouts, done) => {
@@ -252,7 +253,7 @@ const BUGS: readonly Omit<Mutation, 'seeds'>[] = [
   },
   {
     name: 'chain-short-commits',
-    what: 'a chain with too few members commits',
+    what: 'a chain commits entries although it has too few members',
     ...scenario(CRASHES.faults, { chain: { minimum: 3 } }),
     ...eachTurn((state) => (state.layout &&= { ...state.layout, minimum: 1 })),
   },

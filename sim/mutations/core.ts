@@ -29,7 +29,7 @@ export const coreMutations: readonly Mutation[] = [
   },
   {
     name: 'count-one-voter-for-all',
-    what: 'an acknowledgement from one follower is counted for another too',
+    what: 'an acknowledgement from one follower is attributed to another follower',
     seeds: 40,
     core: (raft, { id }) => {
       patchInput(raft, (message) => {
@@ -42,7 +42,7 @@ export const coreMutations: readonly Mutation[] = [
   },
   {
     name: 'count-votes-for-all',
-    what: 'a vote granted counts for a second voter too',
+    what: 'each granted vote is also counted for a second voter',
     seeds: 60,
     setup: { nodes: 5, ...QUICK },
     faults: leaderCrashes(300),

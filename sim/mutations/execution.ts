@@ -1,5 +1,5 @@
 import type { Replica } from '../../src/replica/replica.ts';
-import { executionOf } from '../inside.ts';
+import { executionOf } from '../internals.ts';
 import type { Mutation } from '../mutations.ts';
 import { leaderCrashes, QUICK } from './triggers.ts';
 
@@ -13,7 +13,7 @@ const LEADER_CHURN = {
 export const executionMutations: readonly Mutation[] = [
   {
     name: 'execute-before-own-entry',
-    what: 'a new leader executes before the first entry of its term is applied',
+    what: 'a new leader runs commands before the first entry of its term is applied',
     seeds: 40,
     ...LEADER_CHURN,
     replica: beginAtOnce,

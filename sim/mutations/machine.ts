@@ -11,7 +11,7 @@ const PARTS = {
 export const machineMutations: readonly Mutation[] = [
   {
     name: 'publish-parts',
-    what: 'each part of a long transaction takes effect by itself',
+    what: 'each entry of a multi-entry transaction becomes visible separately',
     seeds: 60,
     ...PARTS,
     breaks: 'parts take effect together',

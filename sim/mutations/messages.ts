@@ -75,7 +75,7 @@ export const messageMutations: readonly Mutation[] = [
   },
   {
     name: 'commit-what-was-sent',
-    what: 'an append says that the entries it carries are committed',
+    what: 'an append message marks the entries that it carries as already committed',
     seeds: 20,
     core: (raft) => {
       patchMessages(raft, (message) =>
@@ -109,7 +109,7 @@ export const messageMutations: readonly Mutation[] = [
   },
   {
     name: 'never-reject',
-    what: 'rejections of appends are not sent',
+    what: 'a follower does not reply when it rejects an append message',
     seeds: 60,
     core: (raft) => {
       patchMessages(raft, (message) =>

@@ -19,7 +19,8 @@ export const pageMutations: readonly Mutation[] = [
     name: 'overwrite-read-pages',
     what: 'a checkpoint overwrites pages that older readers still need',
     seeds: 40,
-    // Restarts are needed: only pages from before the last start are read from disk.
+    // The bug affects only pages that are read from disk. Pages written since the process started
+    // stay in memory, so the nodes must restart.
     setup: { ...BUSY, clients: 8, machineMs: 300, longPercent: 0 },
     faults: restarts(),
     pages: (versions) => {
@@ -72,7 +73,7 @@ export const pageMutations: readonly Mutation[] = [
   },
   {
     name: 'checkpoint-pages-ahead',
-    what: 'a checkpoint claims one entry more than it holds',
+    what: 'a checkpoint reports a log index that is one too high',
     seeds: 20,
     setup: BUSY,
     faults: restarts(),

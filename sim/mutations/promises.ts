@@ -2,7 +2,7 @@ import type { ProposalOutcome } from '../../src/replica/outcome.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import type { Mutation } from '../mutations.ts';
 
-/** Bugs in what clients are told. */
+/** Bugs that give clients a wrong response. */
 export const promiseMutations: readonly Mutation[] = [
   {
     name: 'answer-before-commit',

@@ -1,6 +1,6 @@
 import type { ConfigProposal, Raft } from '../../src/raft/raft.ts';
 import type { State } from '../../src/raft/state.ts';
-import { leaderOf, pretending, stateOf } from '../inside.ts';
+import { leaderOf, withProperty, stateOf } from '../internals.ts';
 import type { Mutation } from '../mutations.ts';
 import type { Fault } from '../plan.ts';
 import { bridges, leaderCrashes, lostConnections, QUICK, reconfigurations } from './triggers.ts';
@@ -30,7 +30,7 @@ export const ruleMutations: readonly Mutation[] = [
   },
   {
     name: 'config-before-own-commit',
-    what: 'a new leader changes the configuration at once (the single-server bug of 2015)',
+    what: 'a new leader changes membership before committing in its term (raft-dev 2015)',
     seeds: 100,
     setup: { nodes: 4, spares: 2, ...QUICK },
     faults: [...leaderCrashes(700), ...reconfigurations()],
@@ -38,7 +38,7 @@ export const ruleMutations: readonly Mutation[] = [
       patchConfigChange(raft, (state, act) => {
         const firstOwn = leaderOf(state)?.firstOwn ?? 0;
         if (state.commit >= firstOwn) return act();
-        return pretending(state, 'commit', { value: firstOwn, act });
+        return withProperty(state, 'commit', { value: firstOwn, act });
       });
     },
   },
@@ -49,7 +49,7 @@ export const ruleMutations: readonly Mutation[] = [
     setup: { spares: 2 },
     core: (raft) => {
       patchConfigChange(raft, (state, act) =>
-        pretending(state, 'configPending', { value: false, act }),
+        withProperty(state, 'configPending', { value: false, act }),
       );
     },
   },
@@ -68,7 +68,7 @@ export const ruleMutations: readonly Mutation[] = [
         };
         const counts = message.kind === 'append-reply' || message.kind === 'vote-reply';
         if (!counts || config.votersOutgoing.length === 0) act();
-        else pretending(state, 'config', { value: { ...config, votersOutgoing: [] }, act });
+        else withProperty(state, 'config', { value: { ...config, votersOutgoing: [] }, act });
       };
     },
   },
@@ -82,7 +82,7 @@ export const ruleMutations: readonly Mutation[] = [
       const take = raft.takeEffects.bind(raft);
       raft.takeEffects = () => {
         const leader = leaderOf(state);
-        return leader === null ? take() : pretending(leader, 'firstOwn', { value: 0, act: take });
+        return leader === null ? take() : withProperty(leader, 'firstOwn', { value: 0, act: take });
       };
     },
   },
@@ -99,14 +99,14 @@ export const ruleMutations: readonly Mutation[] = [
       const take = raft.takeEffects.bind(raft);
       // Send one entry per append, so that an old entry can reach a majority on its own.
       raft.takeEffects = () =>
-        pretending(state.settings, 'appendBytesMax', { value: 1, act: take });
+        withProperty(state.settings, 'appendBytesMax', { value: 1, act: take });
       raft.step = (message, now) => {
         const leader = leaderOf(state);
         const act = (): void => {
           step(message, now);
         };
         if (leader === null) act();
-        else pretending(leader, 'firstOwn', { value: 0, act });
+        else withProperty(leader, 'firstOwn', { value: 0, act });
       };
     },
   },
@@ -134,7 +134,7 @@ export const ruleMutations: readonly Mutation[] = [
   },
   {
     name: 'vote-while-leader-heard',
-    what: 'a voter that promised a lease grants votes to others',
+    what: 'a follower votes for a candidate while the leader may still hold a lease',
     seeds: 60,
     setup: { leases: true, nodes: 3 },
     faults: bridges(),
@@ -162,13 +162,13 @@ export const ruleMutations: readonly Mutation[] = [
         const act = (): void => {
           closed(peer);
         };
-        pretending(state.settings, 'fastFailover', { value: true, act });
+        withProperty(state.settings, 'fastFailover', { value: true, act });
       };
     },
   },
   {
     name: 'restart-forgets-lease',
-    what: 'a voter that restarts does not wait for the end of a lease it may have promised',
+    what: 'a restarted follower votes without waiting for the leader lease to expire',
     seeds: 60,
     // Avoid writes, or the isolated node's log would be too short to win an election.
     setup: { ...LEASES, clients: 1, thinkMs: 5000 },
@@ -195,7 +195,7 @@ export const ruleMutations: readonly Mutation[] = [
   },
   {
     name: 'lease-through-transfer',
-    what: 'a leader uses its lease during and after a transfer (etcd-io/raft #99)',
+    what: 'a leader uses its lease during and after a leadership transfer (etcd-io/raft #99)',
     seeds: 60,
     setup: { ...LEASES, syncMs: 5 },
     // The leader starts a transfer, and then receives no messages about the election.
@@ -209,9 +209,9 @@ export const ruleMutations: readonly Mutation[] = [
       raft.leaseValid = (now) => {
         const leader = leaderOf(state);
         if (leader === null) return valid(now);
-        return pretending(leader, 'timeoutNowSent', {
+        return withProperty(leader, 'timeoutNowSent', {
           value: false,
-          act: () => pretending(leader, 'transfer', { value: null, act: () => valid(now) }),
+          act: () => withProperty(leader, 'transfer', { value: null, act: () => valid(now) }),
         });
       };
     },
@@ -220,11 +220,11 @@ export const ruleMutations: readonly Mutation[] = [
 
 function patchConfigChange(
   raft: Raft,
-  around: (state: State, act: () => ConfigProposal) => ConfigProposal,
+  wrap: (state: State, act: () => ConfigProposal) => ConfigProposal,
 ): void {
   const state = stateOf(raft);
   const change = raft.changeConfig.bind(raft);
-  raft.changeConfig = (wish) => around(state, () => change(wish));
+  raft.changeConfig = (request) => wrap(state, () => change(request));
 }
 
 function forgetLeader({ contact }: State): void {

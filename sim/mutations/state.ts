@@ -1,11 +1,11 @@
 import type { Machine } from '../../src/replica/machine.ts';
 import type { Mutation } from '../mutations.ts';
-import { deposedLeaders, QUICK, wipedWitness } from './triggers.ts';
+import { deposedLeaders, QUICK, wipedFollower } from './triggers.ts';
 
-/** A log that is compacted all the time. */
+/** Settings that compact the log every few entries. */
 const EAGER_COMPACTION = { compactBytes: 400, trailingBytes: 0 } as const;
 
-/** Bugs in the state machine's responses to the driver. */
+/** Bugs in how the state machine handles calls from its replica. */
 export const stateMutations: readonly Mutation[] = [
   {
     name: 'skip-entry',
@@ -39,7 +39,7 @@ export const stateMutations: readonly Mutation[] = [
   },
   {
     name: 'persist-index-ahead',
-    what: 'a checkpoint claims one entry more than it holds',
+    what: 'a checkpoint reports a log index that is one too high',
     seeds: 60,
     setup: EAGER_COMPACTION,
     machine: (machine) =>
@@ -67,7 +67,7 @@ export const stateMutations: readonly Mutation[] = [
   },
   {
     name: 'snapshot-index-ahead',
-    what: 'a snapshot claims one entry more than it holds',
+    what: 'a snapshot reports a log index that is one too high',
     seeds: 60,
     setup: EAGER_COMPACTION,
     machine: (machine) =>
@@ -81,19 +81,19 @@ export const stateMutations: readonly Mutation[] = [
   },
   {
     name: 'applied-index-before-data',
-    what: 'after a start the applied index is ahead of the data by one entry (etcd #13766)',
+    what: 'after a restart the applied index is ahead of the data by one entry (etcd #13766)',
     seeds: 20,
-    machine: (machine) => misjudged(machine, 1),
+    machine: (machine) => withWrongAppliedIndex(machine, 1),
   },
   {
     name: 'applied-index-after-data',
-    what: 'after a start the applied index is behind the data by one entry',
+    what: 'after a restart the applied index is behind the data by one entry',
     seeds: 20,
-    machine: (machine) => misjudged(machine, -1),
+    machine: (machine) => withWrongAppliedIndex(machine, -1),
   },
   {
     name: 'lose-part',
-    what: 'a long transaction gets into the log without its first entry',
+    what: 'a multi-entry transaction is appended without its first entry',
     seeds: 20,
     machine: (machine) =>
       patch(machine, {
@@ -110,7 +110,7 @@ export const stateMutations: readonly Mutation[] = [
     what: 'a node with a re-created data directory may rejoin under its old id',
     seeds: 60,
     setup: { nodes: 3, ...QUICK },
-    faults: wipedWitness(),
+    faults: wipedFollower(),
     host: (host) => {
       host.admit = () => null;
     },
@@ -167,7 +167,7 @@ function patch(machine: Machine, calls: Partial<Machine>): Machine {
 }
 
 /** Wraps `machine` so that its applied index is off by `by` until it applies an entry. */
-function misjudged(machine: Machine, by: number): Machine {
+function withWrongAppliedIndex(machine: Machine, by: number): Machine {
   const start = machine.applied;
   const mutated = patch(machine, {});
   return Object.defineProperty(mutated, 'applied', {

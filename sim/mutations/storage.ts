@@ -2,7 +2,7 @@ import type { NodeJournal } from '../../src/host/node-ports.ts';
 import type { Write } from '../../src/raft/effects.ts';
 import type { Disk, DiskFile } from '../../src/storage/disk.ts';
 import type { Mutation } from '../mutations.ts';
-import type { Found } from '../watch.ts';
+import type { RecoveredState } from '../watch.ts';
 import { lostWrites, failedSyncs, QUICK } from './triggers.ts';
 
 /** Bugs in the storage layer, between the core and the disk. */
@@ -18,7 +18,7 @@ export const storageMutations: readonly Mutation[] = [
     what: 'a sync returns without syncing',
     seeds: 40,
     machineDisk: (disk) => {
-      disk.condition.lies = true;
+      disk.condition.ignoresSyncs = true;
     },
   },
   {
@@ -79,14 +79,14 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: 'forget-vote-at-restart',
-    what: 'the vote is forgotten by a restart',
+    what: 'a node forgets its vote when it restarts',
     seeds: 60,
     restored: (found) =>
       change(found, ({ hardState }) => ({ hardState: { ...hardState, vote: null } })),
   },
   {
     name: 'forget-term-at-restart',
-    what: 'term and vote are forgotten by a restart',
+    what: 'a node forgets its term and vote when it restarts',
     seeds: 30,
     restored: (found) => change(found, () => ({ hardState: { term: 1, vote: null } })),
   },
@@ -205,6 +205,9 @@ function lateHardState(journal: NodeJournal): NodeJournal {
   });
 }
 
-function change(found: Found | null, patch: (found: Found) => Partial<Found>): Found | null {
+function change(
+  found: RecoveredState | null,
+  patch: (found: RecoveredState) => Partial<RecoveredState>,
+): RecoveredState | null {
   return found === null ? null : { ...found, ...patch(found) };
 }

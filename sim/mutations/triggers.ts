@@ -10,7 +10,7 @@ export const QUICK = {
   syncMs: 1,
 } as const;
 
-/** Repeatedly crashes the current leader, every second time during a sync. */
+/** Repeatedly crashes the current leader. Every other crash happens during a disk sync. */
 export function leaderCrashes(downMs: number): readonly Fault[] {
   return Array.from({ length: 9 }, (_, i) => ({
     kind: 'crash',
@@ -58,7 +58,7 @@ export function restarts(): readonly Fault[] {
   }));
 }
 
-/** Partitions each pair of three nodes in turn, while both can still reach the third. */
+/** Cuts the link between two of three nodes, for each pair in turn. Both still reach the third. */
 export function bridges(): readonly Fault[] {
   const pairs = [
     [0, 1],
@@ -110,7 +110,7 @@ export function lostWrites(): readonly Fault[] {
 }
 
 /** Node 2 misses writes that nodes 0 and 1 commit. Then node 1's data directory is wiped. */
-export function wipedWitness(): readonly Fault[] {
+export function wipedFollower(): readonly Fault[] {
   return [
     { kind: 'transfer', at: 700, to: 0 },
     { kind: 'isolate', at: 1400, node: 2, way: 'both', forMs: 900 },

@@ -1,4 +1,4 @@
-import { Chance, type Draw, STREAM } from '../../sim/random.ts';
+import { Randomness, type Draw, STREAM } from '../../sim/random.ts';
 import { type ApiRequest, dataRequest, type Statement } from './request.ts';
 import { oddReadOf, oddWriteOf, type Place, readOf, writeOf } from './sql.ts';
 import { type Schema, schemaOf } from './tables.ts';
@@ -45,7 +45,7 @@ const MALFORMED = [
 
 /** Generates request sequence `number`, which expects an empty database at its start. */
 export function* conversationOf(seed: number, number: number): Generator<ApiRequest> {
-  const draw = new Chance(seed).stream(STREAM.client, number);
+  const draw = new Randomness(seed).stream(STREAM.client, number);
   const schema = schemaOf(draw);
   yield dataRequest(
     '/db/execute',

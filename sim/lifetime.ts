@@ -4,14 +4,14 @@ import type { Events } from './events.ts';
  * The lifetime of one process, from start to crash. Its timers, deliveries and disk completions are
  * cancelled when it ends.
  */
-export class Life {
+export class Lifetime {
   /** The number of the node that runs the process. */
   readonly node: number;
-  /** An id that is unique within the run. */
+  /** The process's id, which is unique within the simulation. */
   readonly serial: number;
-  readonly bornAt: number;
-  /** When it ended, in virtual milliseconds; Infinity while alive. */
-  diedAt: number = Infinity;
+  readonly startedAt: number;
+  /** When the process ended, in virtual milliseconds. Infinity while it is running. */
+  endedAt: number = Infinity;
   /** The process is stalled or blocked until this time. */
   busyUntil = 0;
   readonly #events: Events;
@@ -20,11 +20,11 @@ export class Life {
     this.node = node;
     this.serial = serial;
     this.#events = events;
-    this.bornAt = events.now;
+    this.startedAt = events.now;
   }
 
   get alive(): boolean {
-    return this.diedAt === Infinity;
+    return this.endedAt === Infinity;
   }
 
   /**
@@ -45,6 +45,6 @@ export class Life {
   }
 
   end(): void {
-    this.diedAt = this.#events.now;
+    this.endedAt = this.#events.now;
   }
 }

@@ -14,7 +14,7 @@ const VOTERS_MIN = 3;
 const OPERATOR_TIMEOUT_MS = 5000;
 
 /** Injects the faults of a plan. */
-export class Nemesis {
+export class FaultInjector {
   readonly #cluster: Cluster;
   #healed = false;
 
@@ -33,7 +33,7 @@ export class Nemesis {
           '**',
           fault.kind === 'partition' ? shapeOf(fault) : JSON.stringify(what),
         );
-        this.#strike(fault);
+        this.#inject(fault);
       });
     }
   }
@@ -52,12 +52,12 @@ export class Nemesis {
       });
       node.disk.onSync = null;
       node.clock.setRate(events.now, 1);
-      const founder = node.number < setup.nodes;
-      if (founder || node.watched.life > 0) this.#cluster.boot(node);
+      const isInitial = node.number < setup.nodes;
+      if (isInitial || node.watched.lifetime > 0) this.#cluster.boot(node);
     }
   }
 
-  #strike(fault: Fault): void {
+  #inject(fault: Fault): void {
     switch (fault.kind) {
       case 'partition':
         this.#cut(fault.cuts, fault.forMs);
@@ -71,7 +71,7 @@ export class Nemesis {
       case 'slow-link':
       case 'clog':
       case 'reset':
-        this.#trouble(fault);
+        this.#injectNetworkFault(fault);
         return;
       case 'crash':
       case 'power-loss':
@@ -100,7 +100,7 @@ export class Nemesis {
         return;
       case 'damage': {
         const node = this.#find(fault.node);
-        if (node !== null && !this.#isCareful()) damagePage(this.#cluster, node);
+        if (node !== null && !this.#mustSkipCorruption()) damagePage(this.#cluster, node);
         return;
       }
       case 'chain-order': {
@@ -138,7 +138,7 @@ export class Nemesis {
     this.#cut(cuts, fault.forMs);
   }
 
-  #trouble(
+  #injectNetworkFault(
     fault: Extract<
       Fault,
       { kind: 'loss' | 'duplicate' | 'reorder' | 'slow-link' | 'clog' | 'reset' }
@@ -179,13 +179,13 @@ export class Nemesis {
       case 'crash': {
         const node = this.#find(fault.node);
         if (node === null) return;
-        this.#strikeAt(fault.midSync ? node : null, () => {
+        this.#injectDuringSync(fault.midSync ? node : null, () => {
           this.#crash(node, fault.how, fault.downMs);
         });
         return;
       }
       case 'power-loss':
-        this.#strikeAt(fault.midSync ? this.#cluster.leader() : null, () => {
+        this.#injectDuringSync(fault.midSync ? this.#cluster.leader() : null, () => {
           nodes.forEach((node, i) => {
             const back = fault.downMs + (fault.spreadMs * i) / nodes.length;
             this.#crash(node, 'machine', back);
@@ -200,11 +200,11 @@ export class Nemesis {
         });
         return;
       case 'pause':
-        this.#find(fault.node)?.life?.stall(events.now + fault.forMs);
+        this.#find(fault.node)?.lifetime?.stall(events.now + fault.forMs);
         return;
       case 'wipe': {
         const node = this.#find(fault.node);
-        if (node === null || this.#isCareful()) return;
+        if (node === null || this.#mustSkipCorruption()) return;
         node.crash('machine');
         node.wipe();
         this.#cluster.bootLater(node, fault.downMs);
@@ -212,13 +212,13 @@ export class Nemesis {
     }
   }
 
-  /** Calls `strike` in the middle of the next sync of `node`, or immediately if `node` is null. */
-  #strikeAt(node: SimulatedNode | null, strike: () => void): void {
+  /** Calls `inject` in the middle of the next sync of `node`, or immediately if `node` is null. */
+  #injectDuringSync(node: SimulatedNode | null, inject: () => void): void {
     const { events } = this.#cluster;
-    if (node === null) strike();
+    if (node === null) inject();
     else {
       node.disk.onSync = (completesAt) => {
-        events.at((events.now + completesAt) / 2, null, strike);
+        events.at((events.now + completesAt) / 2, null, inject);
       };
     }
   }
@@ -263,7 +263,7 @@ export class Nemesis {
         condition.failNext = fault.operation;
         return;
       case 'disk-lies': {
-        if (this.#isCareful()) return;
+        if (this.#mustSkipCorruption()) return;
         node.taint();
         const journal = (path: string): boolean => /\/journal\//.test(path);
         const any = (path: string): boolean => /\/journal\/|\/meta$|\/snapshots\//.test(path);
@@ -307,7 +307,7 @@ export class Nemesis {
           node.retired = true;
           // The operator stops the node later, whether or not it has learned of its removal.
           this.#later(3000, () => {
-            if (node.retired && node.life !== null) node.crash('process');
+            if (node.retired && node.lifetime !== null) node.crash('process');
           });
         });
         return;
@@ -339,14 +339,14 @@ export class Nemesis {
     }
     if (config.voters.includes(node.id)) steps.push({ kind: 'demote', id: node.id });
     if (steps.length === 0) return;
-    const clock = leader.replica === null ? 0 : leader.clock.shown(events.now);
+    const clock = leader.replica === null ? 0 : leader.clock.read(events.now);
     leader.replica?.changeConfig({ steps }, clock + setup.electionTimeoutMs * 4, (outcome) => {
       this.#cluster.trace(leader.number, 'op', `reconfigured: ${outcome.kind}`);
     });
   }
 
   #crash(node: SimulatedNode, how: Crash, downMs: number): void {
-    if (node.life === null) return;
+    if (node.lifetime === null) return;
     this.#cluster.count(how === 'machine' ? 'powerLosses' : 'processCrashes');
     this.#cluster.trace(node.number, 'xx', how);
     node.crash(how);
@@ -356,11 +356,11 @@ export class Nemesis {
   /** Sends a request to the leader through another node, as an operator's tool might. */
   #askLeader(topic: number, body: object, done: (ok: boolean) => void): void {
     const leader = this.#cluster.leader();
-    const asker = this.#cluster.nodes.find(
+    const sender = this.#cluster.nodes.find(
       (node) => node !== leader && node.calls !== null && node.replica !== null,
     );
-    if (leader === null || asker === undefined) return;
-    asker.calls?.call(
+    if (leader === null || sender === undefined) return;
+    sender.calls?.call(
       leader.id,
       {
         group: CLUSTER_GROUP,
@@ -379,15 +379,21 @@ export class Nemesis {
     );
   }
 
-  /** Whether removing `node` leaves a majority of intact disks, plus one spare. */
+  /**
+   * Whether `node` is a voter and enough voters remain without it. One more must remain if a disk
+   * has been corrupted.
+   */
   #mayRemove(node: SimulatedNode): boolean {
     const config = this.#cluster.leader()?.watched.core?.config;
     if (config === undefined || !config.voters.includes(node.id)) return false;
     return config.voters.length > (this.#cluster.hasCorruptDisk ? VOTERS_MIN + 1 : VOTERS_MIN);
   }
 
-  /** Whether disk corruption must be skipped: the group is too small, changing, or leaderless. */
-  #isCareful(): boolean {
+  /**
+   * Whether disk corruption must be skipped because the cluster might not recover from it. That is
+   * the case with too few voters, during a membership change, or without a leader.
+   */
+  #mustSkipCorruption(): boolean {
     const config = this.#cluster.leader()?.watched.core?.config;
     if (config === undefined || config.votersOutgoing.length > 0) return true;
     return config.voters.length < VOTERS_MIN;

@@ -19,28 +19,30 @@ export function chainStateOf(chain: Chain): ChainState {
   return lastChainState(() => chain.role);
 }
 
-/** The part of a replica that executes commands. */
+/** Returns the private object with which a replica executes commands. */
 export function executionOf(replica: Replica): Execution {
   return lastExecution(() => replica.isReady);
 }
 
-const lastState = listen(State.prototype, 'config');
-const lastChainState = listen(ChainState.prototype, 'leadership');
-const lastExecution = listen(Execution.prototype, 'ready');
+const lastState = interceptGetter(State.prototype, 'config');
+const lastChainState = interceptGetter(ChainState.prototype, 'leadership');
+const lastExecution = interceptGetter(Execution.prototype, 'ready');
 
 /**
- * Gives the simulator access to a private object by intercepting its getter `name`. Returns a
- * function that runs a callback and returns the last object on which the callback read that getter.
- * The getter is replaced permanently, because each change of a prototype makes V8 recompile its
+ * Gives the simulator access to private instances of a class, by intercepting the getter `name`.
+ * The returned function runs a callback that reads the getter, and returns the instance on which it
+ * was last read.
+ *
+ * The original getter is never restored, because each change of a prototype makes V8 recompile its
  * methods.
  */
-function listen<Owner extends object>(
+function interceptGetter<Owner extends object>(
   prototype: Owner,
   name: string,
 ): (ask: () => unknown) => Owner {
   const getter = must(
     Object.getOwnPropertyDescriptor(prototype, name),
-    () => `There is no getter ${name} any more`,
+    () => `Cannot intercept the getter ${name}: the class does not define it`,
   );
   const asked: { last: Owner | null } = { last: null };
   Object.defineProperty(prototype, name, {
@@ -59,7 +61,7 @@ function listen<Owner extends object>(
 }
 
 /** Runs `act` with the property `name` of `owner` temporarily set to `value`. */
-export function pretending<Owner extends object, Name extends keyof Owner, Result>(
+export function withProperty<Owner extends object, Name extends keyof Owner, Result>(
   owner: Owner,
   name: Name,
   as: { readonly value: Owner[Name]; readonly act: () => Result },

@@ -4,28 +4,34 @@ import type { Op } from './model.ts';
 import { Violation } from './watch.ts';
 
 /** A committed entry. */
-export interface Decided {
+export interface CommittedEntry {
   readonly term: Term;
   readonly hash: number;
   /** The term in which the entry was committed, which may be later than the entry's term. */
-  readonly decidedIn: Term;
+  readonly committedInTerm: Term;
 }
 
-/** An operation that a leader executed; its number is unique in the run. */
+/** One execution of an operation by a leader. `serial` is unique within the simulation. */
 export interface Execution {
   readonly serial: number;
   readonly op: Op;
 }
 
-/** The global record of a run: the committed log, and every entry that any node ever wrote. */
-export class Truth {
+/**
+ * The simulator's view across all nodes of a group: the committed log, and every entry that any
+ * node ever wrote. The invariants compare each node with it.
+ */
+export class GlobalLog {
   /** Committed entries; the entry of index i is at i - 1. */
-  readonly committed: Decided[] = [];
+  readonly committed: CommittedEntry[] = [];
   /** Every entry seen on any node, by (index, term), with the term of its predecessor. */
   readonly #known = new Map<number, { readonly hash: number; readonly previous: Term }>();
-  /** The operations behind each entry, by (index, term). Entries do not contain them. */
-  readonly #meanings = new Map<number, readonly Execution[]>();
-  /** Digests of the state after entries that were applied. */
+  /**
+   * The client operations that produced each entry, by (index, term). The entries themselves
+   * contain only the resulting changes.
+   */
+  readonly #executions = new Map<number, readonly Execution[]>();
+  /** The database digest after each applied entry, by log index. */
   readonly #digests = new Map<Index, string>();
   #serial = 0;
 
@@ -33,8 +39,11 @@ export class Truth {
     return this.committed.length;
   }
 
-  /** Records an entry and checks I3: each (index, term) has one content and one predecessor. */
-  know(entry: Entry, previous: Term, where: string): void {
+  /**
+   * Records an entry that node `where` wrote. Checks Log Matching (I3): entries with the same index
+   * and term must have the same content, and follow an entry of the same term.
+   */
+  recordEntry(entry: Entry, previous: Term, where: string): void {
     const key = keyOf(entry.index, entry.term);
     const hash = hashEntry(entry);
     const known = this.#known.get(key);
@@ -59,16 +68,16 @@ export class Truth {
   }
 
   /** Records a committed entry and checks I5: the entry committed at an index never changes. */
-  decide(index: Index, decided: Decided, where: string): void {
+  recordCommit(index: Index, entry: CommittedEntry, where: string): void {
     const known = this.committed[index - 1];
     if (known === undefined) {
-      this.committed[index - 1] = decided;
+      this.committed[index - 1] = entry;
       return;
     }
-    if (known.term !== decided.term || known.hash !== decided.hash) {
+    if (known.term !== entry.term || known.hash !== entry.hash) {
       throw new Violation(
         'I5',
-        `State Machine Safety: ${where} commits an entry of term ${decided.term} at ` +
+        `State Machine Safety: ${where} commits an entry of term ${entry.term} at ` +
           `index ${index}, where one of term ${known.term} was committed`,
       );
     }
@@ -80,24 +89,28 @@ export class Truth {
   }
 
   /** Records the operations that produced the entry at (index, term). */
-  mean(index: Index, term: Term, executed: readonly Execution[]): void {
-    this.#meanings.set(keyOf(index, term), executed);
+  recordExecutions(index: Index, term: Term, executed: readonly Execution[]): void {
+    this.#executions.set(keyOf(index, term), executed);
   }
 
   /** Records an operation that ran after the entry at `index` and changed nothing. */
-  join(index: Index, term: Term, execution: Execution): void {
-    this.mean(index, term, [...(this.#meanings.get(keyOf(index, term)) ?? []), execution]);
+  addExecution(index: Index, term: Term, execution: Execution): void {
+    this.recordExecutions(index, term, [
+      ...(this.#executions.get(keyOf(index, term)) ?? []),
+      execution,
+    ]);
   }
 
   /** Returns the operations of the committed entry at `index`, in order. */
   executedAt(index: Index): readonly Execution[] {
     const term = this.committed[index - 1]?.term;
-    return term === undefined ? [] : (this.#meanings.get(keyOf(index, term)) ?? []);
+    return term === undefined ? [] : (this.#executions.get(keyOf(index, term)) ?? []);
   }
 
   /** Checks I5: all nodes have the same state digest at a given index. */
-  agree(index: Index, digest: string, where: string): void {
-    // Entries that the state machine does not apply leave the digest unchanged.
+  requireDigest(index: Index, digest: string, where: string): void {
+    // Find the latest digest at or before `index`. Some entries, such as configuration changes, do
+    // not change the database and have no digest of their own.
     let at = index;
     while (at > 0 && !this.#digests.has(at)) at--;
     const known = this.#digests.get(at);
@@ -110,7 +123,7 @@ export class Truth {
   }
 
   /** Records the state digest after the entry at `index`. */
-  lead(index: Index, digest: string): void {
+  recordDigest(index: Index, digest: string): void {
     this.#digests.set(index, digest);
   }
 }

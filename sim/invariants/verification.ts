@@ -24,7 +24,7 @@ export class Comparisons {
       if (held === hash) continue;
       throw new Violation(
         'I16',
-        `${id} reports hash ${hash} at index ${index}, others report ${held}`,
+        `${id} reports hash ${hash} at index ${index}, but other nodes report ${held}`,
       );
     }
   }

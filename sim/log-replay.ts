@@ -1,20 +1,22 @@
 /**
- * The white-box checker. Every response identifies the execution or state version that it came
- * from. Replaying the committed operations on the model must produce the same responses, and log
- * order must agree with real-time order. This check is cheap and covers whole transactions;
- * `linearizability.ts` provides an independent one.
+ * Checks client responses by replaying the committed log. Every response identifies the execution
+ * or log index that it came from. Replaying the committed operations on the reference model must
+ * produce the same responses, and log order must agree with real-time order.
+ *
+ * This check is cheap and covers whole transactions. `linearizability.ts` is an independent check
+ * that does not use the log.
  */
 import type { Index } from '../src/raft/entry.ts';
+import type { GlobalLog } from './global-log.ts';
 import type { History, Record } from './history.ts';
 import { Model, type OpResult, sameResult } from './model.ts';
-import type { Truth } from './truth.ts';
 import { Violation } from './watch.ts';
 
 /** The view of the committed log that the checkers need. */
-export type ExecutedLog = Pick<Truth, 'commit' | 'executedAt'>;
+export type ExecutedLog = Pick<GlobalLog, 'commit' | 'executedAt'>;
 
 /** Checks a history against the log, and returns the final state. */
-export function requireWitness(history: History, log: ExecutedLog): Model {
+export function requireMatchesLog(history: History, log: ExecutedLog): Model {
   const answered = history.records.filter(({ outcome }) => outcome === 'ok');
   requireRealTime(answered, log);
   const reads = new Map<Index, Record[]>();
@@ -39,7 +41,7 @@ export function requireWitness(history: History, log: ExecutedLog): Model {
   if (stray === undefined) return model;
   throw new Violation(
     'I10',
-    `Witness: client ${stray.client} received ${JSON.stringify(stray.result)} for ` +
+    `Log replay: client ${stray.client} received ${JSON.stringify(stray.result)} for ` +
       `${JSON.stringify(stray.op)} from a state that was never committed (response index ` +
       `${stray.index}, commit index ${log.commit})`,
   );
@@ -51,7 +53,7 @@ function requireResult(record: Record, index: Index, expected: OpResult): void {
   if ((record.index === index || isRepeated) && sameResult(expected, record.result)) return;
   throw new Violation(
     'I10',
-    `Witness: client ${record.client} received ${JSON.stringify(record.result)} for ` +
+    `Log replay: client ${record.client} received ${JSON.stringify(record.result)} for ` +
       `${JSON.stringify(record.op)} at index ${record.index}, but replaying the log returns ` +
       `${JSON.stringify(expected)} at index ${index}`,
   );
@@ -74,7 +76,8 @@ function requireRealTime(answered: readonly Record[], log: ExecutedLog): void {
     // A write that changed nothing may have no entry of its own.
     const mustExceed = record.level === 'write' && record.result !== false;
     if (record.index > highest.index || (!mustExceed && record.index === highest.index)) continue;
-    // A clean read on a chain does not wait for the first entry of an epoch, which changes nothing.
+    // A read may lag behind by entries that contain no operation. For example, a chain member may
+    // serve reads before it has applied the empty entry that starts an epoch.
     let { index } = record;
     while (
       record.level !== 'write' &&
@@ -85,7 +88,7 @@ function requireRealTime(answered: readonly Record[], log: ExecutedLog): void {
     if (!mustExceed && index === highest.index) continue;
     throw new Violation(
       'I10',
-      `Witness: client ${record.client}'s ${record.op.kind} (${record.level}) called at time ` +
+      `Log replay: client ${record.client}'s ${record.op.kind} (${record.level}) called at time ` +
         `${record.calledAt.toFixed(2)} on n${record.node + 1} saw index ${record.index}, but ` +
         `client ${highest.client}'s ${highest.op.kind} had returned index ` +
         `${highest.index} at time ` +

@@ -1,12 +1,15 @@
-/** Encodes workload operations as `Work`, with JSON in place of a statement's SQL text. */
+/**
+ * Passes client operations through the production request path. Each is encoded as a `Work` request
+ * whose statement holds JSON instead of SQL text.
+ */
 import type { Work } from '../src/command/command.ts';
 import type { Op } from './model.ts';
 import { hashText } from './random.ts';
 
-/** One request of a transaction. */
+/** One request of a transaction that spans several requests. */
 export interface Step {
   readonly texts: readonly string[];
-  /** The operation of the whole transaction; set only in its last request. */
+  /** The client operation that the transaction implements. Null in all but the last request. */
   readonly op: Op | null;
 }
 
@@ -19,18 +22,21 @@ export function workOfStep(step: Step): Work {
   return workOf(step, false);
 }
 
-/** Decodes a request. A plain ROLLBACK comes from the node, which ends abandoned transactions. */
-export function askedOf({ statements }: Work): Op | Step {
+/**
+ * Decodes a request. The only request that is not JSON is the plain ROLLBACK with which a node ends
+ * an abandoned transaction.
+ */
+export function decodeWork({ statements }: Work): Op | Step {
   const text = statements[0]?.sql ?? 'null';
   return text === 'ROLLBACK' ? { texts: [text], op: null } : (JSON.parse(text) as Op | Step);
 }
 
-function workOf(asked: Op | Step, transaction: boolean): Work {
-  const statement = { sql: JSON.stringify(asked), positional: [], named: [] };
+function workOf(request: Op | Step, transaction: boolean): Work {
+  const statement = { sql: JSON.stringify(request), positional: [], named: [] };
   return { statements: [statement], transaction, rows: false, format: 1 };
 }
 
-/** Whether clients do `op` as a transaction of several requests. */
+/** Whether clients send `op` as a transaction that spans several requests. */
 export function isMultiRequest(op: Op): boolean {
   if (op.kind !== 'transfer' && op.kind !== 'append') return false;
   return hashText(JSON.stringify(op)) % 100 >= 85;
