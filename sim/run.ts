@@ -8,7 +8,12 @@ import { Cluster } from './cluster.ts';
 import type { Coverage } from './counters.ts';
 import { FaultInjector } from './fault-injector.ts';
 import { banNondeterminism } from './globals.ts';
-import { requireConvergence, requireStability, leadershipOf } from './invariants/convergence.ts';
+import {
+  requireConvergence,
+  requireProgress,
+  requireStability,
+  leadershipOf,
+} from './invariants/convergence.ts';
 import { requireExactlyOnce } from './invariants/exactly-once.ts';
 import { requireLinearizable } from './invariants/linearizable.ts';
 import type { Mutation } from './mutations.ts';
@@ -151,6 +156,7 @@ class Run {
     }
     for (const clients of this.#workloads) {
       if (requireConvergence(clients, true) === 'unavailable') this.#unavailable = true;
+      else if (!this.#cluster.hasCorruptDisk) requireProgress(clients, setup.safetyMs);
     }
   }
 

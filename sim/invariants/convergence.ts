@@ -7,6 +7,9 @@ import type { Participant } from '../participant.ts';
 import { Violation } from '../watch.ts';
 import type { Workload } from '../workload.ts';
 
+/** A few writes may fail by chance, so progress is required only after this many attempts. */
+const WRITES_MIN = 10;
+
 /** The leader of a group, with its term and configuration. */
 export interface Leadership {
   readonly participant: Participant;
@@ -54,6 +57,20 @@ export function requireStability(group: SimulatedGroup, before: Leadership | nul
     'I12',
     `Stability: the term changed from ${before.term} to ${String(after?.term)} ` +
       'although all faults had ended',
+  );
+}
+
+/** Part of I12: checks that at least one write sent to a member since time `since` succeeded. */
+export function requireProgress({ group, history }: Workload, since: number): void {
+  const members = new Set(leadershipOf(group)?.config.members.map(({ id }) => id));
+  const writes = history.records.filter(
+    ({ level, calledAt, node }) =>
+      level === 'write' && calledAt >= since && members.has(group.participants[node]?.id ?? ''),
+  );
+  if (writes.length < WRITES_MIN || writes.some(({ outcome }) => outcome === 'ok')) return;
+  throw new Violation(
+    'I12',
+    `In group ${group.id}, none of ${writes.length} writes succeeded after all faults ended`,
   );
 }
 
