@@ -21,3 +21,16 @@ test('run() fails if a healthy cluster completes no write', () => {
   });
   assert.match(message, /none of \d+ writes succeeded/);
 });
+
+test('run() fails if a node finds corruption that no fault caused', () => {
+  const message = failureWith({
+    machine: (machine) =>
+      Object.assign(machine, {
+        apply: () => {
+          machine.onDamaged();
+          return false;
+        },
+      }),
+  });
+  assert.match(message, /no fault corrupted/);
+});

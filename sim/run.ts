@@ -178,11 +178,20 @@ class Run {
     const { events } = this.#cluster;
     while (events.nextAt <= time) {
       if (!events.step()) return;
+      this.#requireCorruptionIsInjected();
       if (events.count > EVENTS_MAX) {
         throw new Violation('I13', `Livelock: more than ${EVENTS_MAX} events in ${events.now} ms`);
       }
     }
     events.now = Math.max(events.now, time);
+  }
+
+  /** Without this check, a node that corrupts its own database would be repaired unnoticed. */
+  #requireCorruptionIsInjected(): void {
+    if (this.#cluster.coverage.damagesFound === 0 || this.#cluster.hasCorruptDisk) return;
+    // A failed sync can also lose data.
+    if (this.#plan.faults.some(({ kind }) => kind === 'disk-error')) return;
+    throw new Violation('I15', 'A node found corruption, although no fault corrupted a disk');
   }
 
   #failureOf(error: unknown): Failure {
