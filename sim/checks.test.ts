@@ -34,3 +34,7 @@ test('run() fails if a node finds corruption that no fault caused', () => {
   });
   assert.match(message, /no fault corrupted/);
 });
+
+test('run() does not count reads on the leader as follower reads', () => {
+  assert.equal(run(SHORT).coverage.followerReads, 0);
+});

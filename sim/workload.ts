@@ -156,7 +156,7 @@ export class Workload {
         }
         if (answer.ok) {
           this.history.succeed(record, { at: events.now, ...answer });
-          this.#countAnswer(level, answer.here);
+          this.#countAnswer(participant, level, answer.here);
           if (level === 'linearizable' && participant.holdsLease()) count('leaseReads');
         } else this.#onError(record, answer.error.code);
         this.#cluster.trace(number, 'cl', show(record));
@@ -179,10 +179,10 @@ export class Workload {
     this.history.lose(record);
   }
 
-  #countAnswer(level: Level, here: boolean): void {
+  #countAnswer({ replica }: Participant, level: Level, here: boolean): void {
     const { count } = this.#cluster;
     if (level === 'write' && !here) count('writesForwarded');
-    if (level === 'linearizable') count('followerReads');
+    if (level === 'linearizable' && here && replica?.isLeader === false) count('followerReads');
     if (level === 'strong') count('strongReads');
     if (level === 'none') count('staleReads');
   }
