@@ -50,10 +50,22 @@ function missingFor(node: WatchedNode, message: Message): string | null {
     case 'append-reply':
       if (message.hint !== null) return null;
       if (term < message.term) return `term ${message.term}`;
-      return durable.last < message.index ? `entry ${message.index}` : null;
+      return isEntryDurable(node, message) ? null : `entry ${message.index}`;
     default:
       return null;
   }
+}
+
+/** Whether the disk has the acknowledged entry itself, and not an older one at the same index. */
+function isEntryDurable(
+  { durable, submitted }: WatchedNode,
+  reply: { readonly index: number; readonly term: number },
+): boolean {
+  if (durable.last < reply.index) return false;
+  // A later leader may have replaced the entry since the reply was created.
+  if (submitted.hardState.term !== reply.term) return true;
+  const term = submitted.termAt(reply.index);
+  return term === null || durable.holds(reply.index, term);
 }
 
 function requireKept(node: WatchedNode, { pending }: Restart, found: RecoveredState): void {
