@@ -28,7 +28,14 @@ export function expectFinds(name: string, plans: readonly Plan[]): Report {
   assert.ok(mutation !== undefined, `there is no mutation ${name}`);
   for (const plan of plans) {
     const report = run(plan, { mutation });
-    if (report.failure !== null) return report;
+    if (report.failure === null) continue;
+    const { failure } = run(plan);
+    assert.equal(
+      failure,
+      null,
+      `seed ${plan.seed} also fails without ${name}: ${failure?.message}`,
+    );
+    return report;
   }
   return assert.fail(`none of ${plans.length} plans detected the deliberate bug ${name}`);
 }
