@@ -7,7 +7,9 @@ import type { SoakResult, SoakAssignment } from './soak.ts';
 /** A worker stops after this many failures. */
 const FAILURES_MAX = 10;
 
-process.once('message', (assignment: SoakAssignment) => {
+process.once('message', (assignment: SoakAssignment) => void runSeeds(assignment));
+
+async function runSeeds(assignment: SoakAssignment): Promise<void> {
   const { options, step } = assignment;
   const { nodes, machine, protocol, seconds } = options;
   const mutation = MUTATIONS.find(({ name }) => name === options.mutation) ?? null;
@@ -27,7 +29,10 @@ process.once('message', (assignment: SoakAssignment) => {
     }));
     const failure = report.failure === null ? null : { ...report.failure, last };
     const result: SoakResult = { report: { ...report, failure } };
-    process.send?.(result);
+    // Wait until the report is written, because `disconnect` discards reports that are queued.
+    await new Promise((resolve) => {
+      process.send?.(result, resolve);
+    });
   }
   process.disconnect();
-});
+}
