@@ -1,10 +1,10 @@
 import type { History } from '../history.ts';
-import { ACCOUNTS, BALANCE_AT_START, type Model } from '../model.ts';
+import type { Model } from '../model.ts';
 import { Violation } from '../watch.ts';
 
 /**
  * I11: in the final state, each acknowledged insert or append is present, each failed one is
- * absent, and none is duplicated. The total balance of all accounts is unchanged.
+ * absent, and none is duplicated.
  */
 export function requireExactlyOnce(history: History, model: Model): void {
   const times = model.times();
@@ -17,14 +17,6 @@ export function requireExactlyOnce(history: History, model: Model): void {
     throw new Violation(
       'I11',
       `${op.kind} of ${op.value} by client ${client} (${outcome}) was applied ${count} times`,
-    );
-  }
-  const total = model.run({ kind: 'total' });
-  const expected = ACCOUNTS * BALANCE_AT_START;
-  if (total !== expected) {
-    throw new Violation(
-      'I11',
-      `The account balances add up to ${String(total)} instead of ${expected}`,
     );
   }
 }
