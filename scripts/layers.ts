@@ -14,6 +14,9 @@ export interface Layer {
 export const LAYERS: Readonly<Record<string, Layer>> = {
   base: { imports: [], pure: true },
 
+  // Layers import this one to find a file of the package, such as the module of a worker thread.
+  package: { imports: [] },
+
   // Creates tracing spans if the application uses OpenTelemetry.
   trace: { imports: ['base'] },
 
@@ -33,7 +36,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   // this layer only to pass the TLS settings along.
   tls: { imports: ['base'] },
   // Importing this layer loads the gRPC packages, so other layers do so only when gRPC is enabled.
-  grpc: { imports: ['base'] },
+  grpc: { imports: ['base', 'package'] },
   // The gRPC transport loads its `.proto` file with the `grpc` layer. The `library` and `cli`
   // layers choose the transport.
   peer: { imports: ['base', 'raft', 'chain', 'tls', 'grpc'] },
@@ -44,13 +47,14 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   // Imports `sql` to scan statements for keywords when it checks the client's permissions.
   execute: { imports: ['base', 'sql', 'command', 'result', 'changes', 'engine'] },
   // Imports `command` to convert between JavaScript and SQLite values, as the `api` layer does.
-  functions: { imports: ['base', 'command', 'engine'] },
+  functions: { imports: ['base', 'package', 'command', 'engine'] },
 
   replica: { imports: ['base', 'raft', 'chain', 'storage', 'peer'] },
   // Implements the replica's state machine interface for a database, using the layers above.
   machine: {
     imports: [
       'base',
+      'package',
       'raft',
       'command',
       'result',
@@ -112,6 +116,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   serve: {
     imports: [
       'base',
+      'package',
       'trace',
       'sql',
       'tls',
@@ -134,7 +139,18 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   // Imports `sql` to read the application's schema, `storage` to lock the application's file, `db`
   // and `catalog` to store the replicated rows, and `serve` to expose metrics.
   sidecar: {
-    imports: ['base', 'sql', 'command', 'result', 'storage', 'changes', 'db', 'catalog', 'serve'],
+    imports: [
+      'base',
+      'package',
+      'sql',
+      'command',
+      'result',
+      'storage',
+      'changes',
+      'db',
+      'catalog',
+      'serve',
+    ],
   },
   // Assembles a node. Imports `serve` for the client listener, `archive` for backups, and
   // `discovery` to find peers.
@@ -183,6 +199,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   cli: {
     imports: [
       'base',
+      'package',
       'storage',
       'archive',
       'sinks',

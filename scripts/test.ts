@@ -9,6 +9,7 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
+import { bundle } from './bundle.ts';
 import { listFiles } from './files.ts';
 import { ROOT } from './root.ts';
 import { type Counts, NO_COUNTS, addCounts, closingLines } from './testing/counts.ts';
@@ -30,6 +31,10 @@ interface Outcome {
 
 // Without this cache, every process and thread strips the types of hundreds of files again.
 process.env['NODE_COMPILE_CACHE'] ??= join(ROOT, 'node_modules/.cache/quorlite-test');
+
+// The processes and worker threads that tests start run the built package.
+process.env['QUORLITE_TEST_BUILT'] ??= '1';
+await bundle();
 
 const plan = planTests(process.argv.slice(2), (path) => listFiles(ROOT, path));
 const startedMs = performance.now();

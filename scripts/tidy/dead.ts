@@ -1,8 +1,6 @@
+import { PROGRAMS } from '../../src/package/files.ts';
 import { exportedSources, readManifest } from './manifest.ts';
 import { type Finding, type Repository, isTest, resolveFrom } from './repository.ts';
-
-/** The entry point that `bin/quorlite.js` runs. */
-const PROGRAM = 'src/cli/main.ts';
 
 /**
  * Finds unused files in src/.
@@ -11,7 +9,7 @@ const PROGRAM = 'src/cli/main.ts';
  */
 export function checkDead(repository: Repository): Finding[] {
   const used = new Set([
-    PROGRAM,
+    ...PROGRAMS.map((name) => `src/${name}.ts`),
     ...exportedSources(readManifest(repository)).map(({ source }) => source),
     ...repository.sources.flatMap((file) =>
       file.strings

@@ -11,6 +11,7 @@ import type { Readable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 
 import type { Address, NodeId } from '../base/ids.ts';
+import { programFile } from '../package/files.ts';
 
 /** The settings with which one node process is started. */
 export interface NodeSpec {
@@ -82,8 +83,7 @@ export function localCluster(settings: {
 
 /** Returns the script path and arguments that start a node. */
 export function nodeCommand(spec: NodeSpec): readonly string[] {
-  const own = fileURLToPath(import.meta.url);
-  const program = path.join(path.dirname(own), `main${path.extname(own)}`);
+  const program = fileURLToPath(programFile('cli/main'));
   const addresses = ['--http', spec.http, '--peer', spec.peer];
   return [
     program,

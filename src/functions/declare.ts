@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 
 import { QuorliteError } from '../base/errors.ts';
-import { sourceOrBuilt } from '../base/source-or-built.ts';
 import { loadModule } from '../engine/module.ts';
 import type { FunctionDeclaration } from '../engine/sql-functions.ts';
+import { programFile } from '../package/files.ts';
 import { notLoaded } from './load.ts';
 
 /**
@@ -32,7 +32,7 @@ export type Declared = readonly FunctionDeclaration[] | string;
  */
 const LOAD_MS = 10_000;
 
-const DECLARING = new URL(sourceOrBuilt('./declaring.ts', import.meta.url), import.meta.url);
+const DECLARING = programFile('functions/declaring');
 
 /**
  * Lists the functions that the module at `url` exports. A worker loads the module, because user

@@ -3,9 +3,9 @@ import { fileURLToPath } from 'node:url';
 import { loadSync, type PackageDefinition, type ServiceDefinition } from '@grpc/proto-loader';
 
 import { assert } from '../base/assert.ts';
+import { packageFile } from '../package/files.ts';
 
-/** The `proto` directory. The same relative path works from `src` and from `dist`. */
-const DIRECTORY = fileURLToPath(new URL('../../proto', import.meta.url));
+const DIRECTORY = fileURLToPath(packageFile('proto'));
 
 /** Identifies a gRPC service that is defined in this package's `proto` directory. */
 export interface ServiceName {

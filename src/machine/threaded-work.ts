@@ -1,7 +1,7 @@
 import type { Clock } from '../base/clock.ts';
 import type { Settle } from '../base/settle.ts';
-import { sourceOrBuilt } from '../base/source-or-built.ts';
 import { loadModule } from '../engine/module.ts';
+import { programFile } from '../package/files.ts';
 import type { SharedMainFile } from '../pages/main-file.ts';
 import type { PageVersions, SharedPages } from '../pages/versions.ts';
 import type { LongBackup, LongRead, LongWork, LongWrite, Written } from './long-work.ts';
@@ -45,7 +45,7 @@ export interface WorkerData {
   readonly functions: string | null;
 }
 
-const WORKER = new URL(sourceOrBuilt('./worker.ts', import.meta.url), import.meta.url);
+const WORKER = programFile('machine/worker');
 
 /** Runs the long reads and writes of one database on workers. Writes have a dedicated thread. */
 export class ThreadedWork implements LongWork {

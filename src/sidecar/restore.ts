@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 
 import { messageOf, QuorliteError } from '../base/errors.ts';
-import { sourceOrBuilt } from '../base/source-or-built.ts';
+import { programFile } from '../package/files.ts';
 
 /** The paths of the application's file and of the SQLite file to restore rows from. */
 export interface Restore {
@@ -16,7 +16,7 @@ export interface Restore {
  * @throws {QuorliteError} `invalid-request` if the restore fails. The file is then unchanged.
  */
 export async function restore(workerData: Restore): Promise<void> {
-  const url = new URL(sourceOrBuilt('./restore-worker.ts', import.meta.url), import.meta.url);
+  const url = programFile('sidecar/restore-worker');
   await once(new Worker(url, { workerData }), 'exit').catch((cause: unknown) => {
     throw new QuorliteError('invalid-request', `Cannot restore: ${messageOf(cause)}`, { cause });
   });

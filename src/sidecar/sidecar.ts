@@ -4,10 +4,10 @@ import { MessageChannel, Worker } from 'node:worker_threads';
 
 import { messageOf, QuorliteError } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
-import { sourceOrBuilt } from '../base/source-or-built.ts';
 import type { HistoryPart } from '../changes/history-files.ts';
 import { checkSinks } from '../command/sink-settings.ts';
 import type { RunningNode } from '../db/node.ts';
+import { programFile } from '../package/files.ts';
 import type { Exposition } from '../serve/monitoring/exposition.ts';
 import { spreadLeaders } from './cluster/leaders.ts';
 import { nodeShards } from './cluster/node-shards.ts';
@@ -119,7 +119,7 @@ export class Sidecar {
     void node.entered.then(() => {
       this.#isMember = true;
     });
-    const url = new URL(sourceOrBuilt('./worker.ts', import.meta.url), import.meta.url);
+    const url = programFile('sidecar/worker');
     const workerData: WorkerData = { ...options, port };
     const worker = new Worker(url, { workerData, transferList: [port] });
     worker.on('message', (message: WorkerMessage) => this.#onMessage(message));

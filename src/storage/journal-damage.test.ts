@@ -206,6 +206,9 @@ for (const close of [true, false]) {
     const { disk, models } = tinyJournal(close);
     for (const { path, bytes } of filesOf(disk)) {
       for (let at = 0; at < bytes.length; at++) {
+        // Headers and meta slots are mostly padding. Cuts inside the padding all have one effect.
+        const isPadding = at >= 16 && bytes.subarray(at - 16, at + 16).every((byte) => byte === 0);
+        if (isPadding && canSkip(path, bytes, at)) continue;
         const copy = disk.fork();
         copy.replace(path, bytes.subarray(0, at));
         const opened = reopen(copy);

@@ -1,8 +1,10 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+import { programFile } from '../../src/package/files.ts';
 
 /** The entry point of the quorlite CLI. */
-export const MAIN: string = path.join(import.meta.dirname, '../../src/cli/main.ts');
+export const MAIN: string = fileURLToPath(programFile('cli/main'));
 
 /** The exit code and output of a finished process. */
 export interface Ended {

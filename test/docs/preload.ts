@@ -10,6 +10,8 @@ import { registerHooks } from 'node:module';
 import { replacePorts } from './ports.ts';
 
 const ROOT = new URL('../../', import.meta.url).href;
+/** Matches the parts of a built file that come from `src/cli`. */
+const CLI_CODE = /^\/\/#region src\/cli\/.*?^\/\/#endregion/gms;
 const firstPort = Number(process.env['DOCS_FIRST_PORT']);
 const { exports } = JSON.parse(readFileSync(new URL('package.json', ROOT), 'utf8')) as {
   exports: Record<string, { default: string }>;
@@ -27,10 +29,20 @@ registerHooks({
   },
   load(url, context, next) {
     const loaded = next(url, context);
-    if (!url.startsWith(`${ROOT}src/cli/`)) return loaded;
-    // Wrap each default address in a call that replaces its port at run time. Inserting the port
-    // itself would change the source on every run, and invalidate Node's compile cache.
+    if (!url.startsWith(`${ROOT}src/cli/`) && !url.startsWith(`${ROOT}dist/`)) return loaded;
     const source = readFileSync(new URL(url), 'utf8');
-    return { ...loaded, source: source.replaceAll(/'(?:[\w.]*:)?\d{4,5}'/g, 'docsAddress($&)') };
+    const isSource = url.endsWith('.ts');
+    return {
+      ...loaded,
+      source: isSource ? wrapPorts(source) : source.replaceAll(CLI_CODE, wrapPorts),
+    };
   },
 });
+
+/**
+ * Wraps each default address in a call that replaces its port at run time. Inserting the port
+ * itself would change the source on every run, and invalidate Node's compile cache.
+ */
+function wrapPorts(code: string): string {
+  return code.replaceAll(/(['"])(?:[\w.]*:)?\d{4,5}\1/g, 'docsAddress($&)');
+}

@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { DATABASE_PERMISSIONS, PERMISSIONS } from '../../access/permission.ts';
 import { QuorliteError } from '../../base/errors.ts';
 import type { Databases } from '../../db/databases.ts';
+import { packageFile } from '../../package/files.ts';
 import type { Handler, Route } from './exchange.ts';
 import { nodeDocument } from './nodes.ts';
 import type { Answers } from './response.ts';
@@ -13,9 +14,6 @@ export interface ConsoleRoutesOptions {
   readonly databases: Pick<Databases, 'known'>;
   readonly asksUsers: () => boolean;
 }
-
-/** The directory of the built console. The path works whether we run from `src/` or `dist/`. */
-const BUILD = '../../../dist/console/';
 
 /**
  * Matches the URL path of a console file. To prevent path traversal, a file name may not contain a
@@ -113,7 +111,7 @@ function sessionHandler({ answers, databases, asksUsers }: ConsoleRoutesOptions)
 
 async function readBuilt(name: string): Promise<Buffer | null> {
   try {
-    return await readFile(new URL(BUILD + name, import.meta.url));
+    return await readFile(packageFile(`dist/console/${name}`));
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return null;
     throw cause;
