@@ -3,9 +3,11 @@ import { readFileSync } from 'node:fs';
 /** /proc counts CPU time in hundredths of a second (USER_HZ), whatever the kernel's tick rate. */
 const MICROSECONDS_PER_TICK = 10_000;
 /**
- * The utime and stime fields of proc_pid_stat(5), indexed from the field after the process name.
+ * The index of `utime` in /proc/PID/stat, counted from the field after the process name. See
+ * proc_pid_stat(5).
  */
 const USER_FIELD = 11;
+/** The index of `stime`, the field that follows `utime`. */
 const SYSTEM_FIELD = 12;
 
 /** Returns the CPU time used by all threads of a process, or null if /proc cannot be read. */
@@ -14,7 +16,7 @@ export function readCpuMicroseconds(pid: number): number | null {
   try {
     text = readFileSync(`/proc/${pid}/stat`, 'latin1');
   } catch {
-    // Not Linux, or the process has ended: the table shows a dash.
+    // This is not Linux, or the process has exited. The result table shows null as a dash.
     return null;
   }
   return parseCpuMicroseconds(text);

@@ -15,7 +15,7 @@ const WRITES_BEFORE_KILL = 20;
 export interface Failovers {
   /** The time from each kill to the first write acknowledged by a surviving node. */
   readonly outagesMs: readonly number[];
-  /** Acknowledged writes that were gone at the end; must be empty. */
+  /** The ids of acknowledged writes that were missing at the end. Any id here means data loss. */
   readonly lost: readonly number[];
 }
 
@@ -25,7 +25,10 @@ interface Beacons {
   readonly acknowledged: number[];
 }
 
-/** Kills the leader `kills` times with SIGKILL, each time once all three nodes are back. */
+/**
+ * Kills the leader `kills` times with SIGKILL, and measures how long writes are unavailable. Before
+ * each kill, waits until all nodes are ready again.
+ */
 export async function measureFailovers(
   cluster: Cluster,
   kills: number,

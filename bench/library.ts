@@ -8,7 +8,7 @@ import type { LibraryResult } from './systems/library-process.ts';
 /** Results of the same inserts on the leader, made in-process and over HTTP. */
 export interface LibrarySamples {
   readonly callers: number;
-  /** The minimum target for in-process throughput divided by HTTP throughput, or null. */
+  /** The lowest acceptable ratio of in-process to HTTP throughput, or null for no target. */
   readonly ratioMin: number | null;
   readonly rounds: { readonly inside: LibraryResult; readonly httpPerSecond: number }[];
 }
@@ -26,7 +26,7 @@ export class LibraryComparison {
     this.#applications = applications;
   }
 
-  /** Measures each number of callers once, after a warm-up of `warmUpMs`. */
+  /** Runs one round: a warm-up and a measurement for each number of concurrent callers. */
   async measure(load: LoadProcess, { warmUpMs, measureMs }: Timing): Promise<void> {
     const { http: target } = this.#applications;
     for (const { callers, rounds } of this.samples) {

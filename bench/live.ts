@@ -1,4 +1,5 @@
-// node bench/live.ts: the CPU cost of 1,000 live queries while 64 writers change another table.
+// node bench/live.ts: measures the CPU cost of 1,000 live queries on one table while 64 writers
+// change a different table.
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { Session } from 'node:inspector/promises';
@@ -12,7 +13,7 @@ const WRITERS = 64;
 const MEASURED_MS = 10_000;
 
 /** The files that implement live queries. Time in the functions they call is counted too. */
-const THEIRS = /\/src\/(?:changes\/live|api\/live|db\/changes)\.ts$/;
+const LIVE_QUERY_FILES = /\/src\/(?:changes\/live|api\/live|db\/changes)\.ts$/;
 
 const directory = mkdtempSync(join(tmpdir(), 'quorlite-live-'));
 try {
@@ -21,9 +22,9 @@ try {
   await db.batch(['CREATE TABLE followed(id INTEGER PRIMARY KEY, v)', 'CREATE TABLE other(v)']);
   await db.execute('INSERT INTO followed(v) VALUES (1)');
   const ending = new AbortController();
-  let told = 0;
+  let notifications = 0;
   const results = Array.from({ length: QUERIES }, (_, at) => {
-    const onChange = (): void => void told++;
+    const onChange = (): void => void notifications++;
     return db.live(`SELECT v FROM followed WHERE id > ${at}`, [], onChange, ending);
   });
   const write = async (until: () => boolean): Promise<number> => {
@@ -34,7 +35,7 @@ try {
     await Promise.all(Array.from({ length: WRITERS }, writer));
     return writes;
   };
-  await write(() => told === QUERIES);
+  await write(() => notifications === QUERIES);
   const session = new Session();
   session.connect();
   await session.post('Profiler.enable');
@@ -42,15 +43,16 @@ try {
   const end = performance.now() + MEASURED_MS;
   const writes = await write(() => performance.now() >= end);
   const { profile } = await session.post('Profiler.stop');
-  const theirs = new Set<number>();
-  // The profile lists callers before their callees, so one pass is enough.
+  const liveQueryFrames = new Set<number>();
+  // Collect the live query functions and everything that they call. The profile lists callers
+  // before their callees, so one pass is enough.
   for (const { id, callFrame, children = [] } of profile.nodes) {
-    if (THEIRS.test(callFrame.url)) theirs.add(id);
-    if (theirs.has(id)) for (const child of children) theirs.add(child);
+    if (LIVE_QUERY_FILES.test(callFrame.url)) liveQueryFrames.add(id);
+    if (liveQueryFrames.has(id)) for (const child of children) liveQueryFrames.add(child);
   }
   const deltas = profile.timeDeltas ?? [];
   const microseconds = (profile.samples ?? []).reduce(
-    (sum, id, at) => sum + (theirs.has(id) ? (deltas[at] ?? 0) : 0),
+    (sum, id, at) => sum + (liveQueryFrames.has(id) ? (deltas[at] ?? 0) : 0),
     0,
   );
   const share = microseconds / (10 * MEASURED_MS);

@@ -11,7 +11,9 @@ export interface Machine {
   /** The median time of one small append plus fdatasync in the data directory. */
   readonly syncP50Ms: number;
   readonly syncP99Ms: number;
-  /** The one-minute load average at the start of the run. Other load distorts the results. */
+  /**
+   * The one-minute load average at the start. If it is high, other programs distort the results.
+   */
   readonly load: number;
 }
 

@@ -79,7 +79,10 @@ function print(outcome: Outcome): void {
   if (wrong.length === 0) console.log('\nEvery node has each acknowledged row exactly once.');
 }
 
-/** Lost or duplicated rows always fail the run. Missed targets fail it only with `--assert`. */
+/**
+ * Returns the exit code. Lost or duplicated rows always give 1. Missed targets and failed
+ * measurements give 1 only with `--assert`.
+ */
 function exitCode(options: Options, { stages, files, wrong }: Outcome): number {
   if (wrong.length > 0) return 1;
   if (!options.assert) return 0;

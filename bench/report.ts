@@ -21,10 +21,13 @@ export interface Medians {
   readonly perSecond: number | null;
   readonly p50Ms: number | null;
   readonly p99Ms: number | null;
-  /** CPU time per request: the leader, then the follower used by clients, then the rest. */
+  /**
+   * CPU time per request on each node. The leader is first, then the follower that clients use,
+   * then the other followers.
+   */
   readonly cpuMicroseconds: readonly (number | null)[];
   readonly loadMicroseconds: number | null;
-  /** The largest minus the smallest throughput, divided by the median. */
+  /** The variation between rounds: (highest - lowest throughput) / median throughput. */
   readonly spread: number | null;
 }
 

@@ -17,7 +17,7 @@ export interface FileSamples {
   readonly statements: number;
   /** The number of statements that fail on both systems. */
   readonly errors: number;
-  /** The upper target for our time divided by SQLite's, or null if there is no target. */
+  /** The target: quorlite's time divided by SQLite's must be below this. Null for no target. */
   readonly ratioMax: number | null;
   readonly samples: readonly { readonly plain: number; readonly ours: number }[];
 }
@@ -73,7 +73,7 @@ export async function measureFiles(
   return measured;
 }
 
-/** Whether a file missed its time target. */
+/** Returns whether quorlite ran a benchmark file more slowly than its target allows. */
 export function isTooSlow(file: FileSamples): boolean {
   return file.ratioMax !== null && ratioOf(file) >= file.ratioMax;
 }

@@ -52,7 +52,8 @@ export async function measureRounds(settings: RoundsSettings): Promise<readonly 
     if (round > 0 && performance.now() > untilMs) break;
     for (const { workload, samples } of rows) {
       settings.onRow(`round ${round + 1} of ${timing.rounds}: ${workload.name}`);
-      // Alternate the order, because the second cluster finds the caches filled by the first.
+      // Reverse the order of the clusters in every other round, so that any effect of running
+      // second, such as the state of the caches, applies to both.
       for (const contender of round % 2 === 0 ? contenders : contenders.toReversed()) {
         signal.throwIfAborted();
         samples.push(await measureRow(settings, contender, workload, round));
@@ -78,7 +79,7 @@ const WARM_UP: readonly Pick<Workload, 'role' | 'clients' | 'operation' | 'rqlit
 
 /**
  * Runs each kind of operation on the nodes where it will be measured. V8 keeps compiling for
- * several seconds, which without a warm-up took 15 % of a server's CPU in the first round.
+ * several seconds. Without this warm-up, compilation took 15 % of a server's CPU in round one.
  */
 export async function warmUp(settings: RoundsSettings): Promise<void> {
   const { contenders, workloads, signal, onRow } = settings;

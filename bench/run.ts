@@ -57,7 +57,7 @@ const TLS = 'quorlite, TLS';
 const CHANGES = 'quorlite, changes';
 const RQLITE = `rqlite ${RQLITE_VERSION}`;
 const NODES = 3;
-/** Rows are counted at the strongest consistency level. */
+/** The read consistency level of the final row count, which must see every acknowledged write. */
 const COUNT_LEVEL = 'strong';
 
 /** Runs the benchmark. Stops all its processes and removes its files, even on failure. */

@@ -17,14 +17,17 @@ const INSERT = 'INSERT INTO item VALUES (?, ?, ?)';
 const TRIGGER_ROUNDS = 21;
 const MEASURED_MS = 10_000;
 
-/** During the first minute, V8 is still compacting its heaps and startup threads are exiting. */
+/**
+ * How long to wait before measuring idle CPU use. During a process's first minute, V8 is still
+ * compacting its heaps and startup threads are exiting.
+ */
 const SETTLE_MS = 70_000;
 const IDLE_MS = 30_000;
 
 /** The name of a measurement, its result and its target. */
 export type SidecarFigure = readonly [what: string, figure: string, wanted: string];
 
-/** Measures with three sidecars. `quick` loads a tenth of the rows. */
+/** Benchmarks a cluster of three sidecars. With `quick`, the bulk load has a tenth of the rows. */
 export async function measureSidecar(
   directory: string,
   quick: boolean,
@@ -73,7 +76,10 @@ export async function measureSidecar(
   return figures;
 }
 
-/** Times writes to files with and without triggers, in turn. No sidecar runs meanwhile. */
+/**
+ * Measures how much the sidecar's triggers slow down writes, by alternating between a SQLite file
+ * that has them and one that does not. No sidecar runs during this measurement.
+ */
 async function measureTriggers(directory: string): Promise<SidecarFigure[]> {
   using plain = openApp(join(directory, 'plain.db'));
   using captured = openApp(join(directory, 'captured.db'));

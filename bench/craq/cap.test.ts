@@ -4,7 +4,10 @@ import { test } from 'node:test';
 import { ManualClock } from '../../src/base/manual-clock.ts';
 import { Cap } from './cap.ts';
 
-/** Simulates 10 seconds at a cap of 1000 messages/s. Senders pause after each message. */
+/**
+ * Simulates 10 seconds at a limit of 1000 messages/s, with senders that pause after each message.
+ * Returns the client messages handled, the peer messages handled and the idle milliseconds.
+ */
 function load(pausesMs: Partial<Record<'client' | 'peer', number>>, senders: number) {
   const clock = new ManualClock();
   const cap = new Cap(clock);
@@ -30,6 +33,6 @@ test('Cap counts client and peer messages against the same limit', () => {
   assert.deepEqual(load({ client: 1, peer: 25 }, 10), [6000, 4000, 0]);
 });
 
-test('Cap reports the time that slow clients left unused', () => {
+test('Cap reports idle time when clients send less than the rate limit', () => {
   assert.deepEqual(load({ client: 4 }, 1), [2500, 0, 7500]);
 });

@@ -1,16 +1,19 @@
 import type { Clock } from '../../src/base/clock.ts';
 
-/** The burst of messages a node may handle to catch up, for example after waiting for a CPU. */
+/**
+ * The number of messages that a node may handle in a burst after it has fallen behind its allowed
+ * rate, for example because it waited for a CPU.
+ */
 const CREDIT = 100;
 /** Peer messages are delayed only once the node is this many messages over its rate limit. */
-const DEBT = 150;
+const PEER_EXCESS_MAX = 150;
 
 /**
  * Limits the messages that a node handles per second. Client and peer messages count equally.
  *
  * A node within its limit handles all waiting requests at once, as a busy event loop does. Peer
  * messages have priority. Both rules favor protocols that need a round trip per batch of reads. The
- * queues are bounded because each client waits for its response.
+ * queues need no size limit, because each client has only one request outstanding.
  */
 export class Cap {
   readonly #clock: Pick<Clock, 'now' | 'after'>;
@@ -25,7 +28,10 @@ export class Cap {
     this.#clock = clock;
   }
 
-  /** Sets the rate (0: no limit) and clears the credit. Returns idle ms since the last reset. */
+  /**
+   * Sets the rate limit (0 for none) and discards any unused allowance. Returns the milliseconds
+   * for which the node was idle since the previous reset.
+   */
   reset(perSecond: number): number {
     this.#dropCredit(0);
     if (perSecond === 0) this.#busyUntilMs = this.#clock.now();
@@ -44,15 +50,17 @@ export class Cap {
   #release(source: 'client' | 'peer'): void {
     this.#dropCredit(CREDIT * this.#costMs);
     const waitMs =
-      this.#busyUntilMs - this.#clock.now() - (source === 'peer' ? DEBT * this.#costMs : 0);
+      this.#busyUntilMs -
+      this.#clock.now() -
+      (source === 'peer' ? PEER_EXCESS_MAX * this.#costMs : 0);
     this.#isDue[source] = waitMs > 0;
     if (waitMs > 0) {
       this.#clock.after(Math.ceil(waitMs), () => this.#release(source));
       return;
     }
-    const turn = this.#waiting[source].splice(0);
-    this.#busyUntilMs += turn.length * this.#costMs;
-    for (const handle of turn) handle();
+    const batch = this.#waiting[source].splice(0);
+    this.#busyUntilMs += batch.length * this.#costMs;
+    for (const handle of batch) handle();
   }
 
   #dropCredit(keptMs: number): void {

@@ -1,4 +1,5 @@
-// The paper: Terrace and Freedman, "Object Storage on CRAQ", USENIX ATC 2009, section 6.
+// Measures reads on rate-limited nodes, and compares them with the results in section 6 of Terrace
+// and Freedman, "Object Storage on CRAQ", USENIX ATC 2009 ("the paper" below).
 
 import { formatRate, formatTable } from '../../src/cli/bench/table.ts';
 import { plot } from './plot.ts';
@@ -44,7 +45,7 @@ export const reads: Part = {
       ROWS.map((row) => [
         nameOf(row),
         ...MODES.map((mode) => peerMessagesPerRead(capped({ ...row, mode })).toFixed(3)),
-        capped(row).questionsPerRead.toFixed(3),
+        capped(row).queriesPerRead.toFixed(3),
         percent(capped(row).dirtyShare),
       ]),
     );
@@ -65,7 +66,10 @@ export const reads: Part = {
   },
 };
 
-/** Measures clean and dirty reads on three nodes, for several write percentages. */
+/**
+ * Measures reads on three nodes, for several write percentages. A read is dirty if the node has an
+ * uncommitted write and must ask the tail which version is committed. Other reads are clean.
+ */
 export const mix: Part = {
   runs: MIX_PERCENTS.flatMap((writePercent) => [
     { writePercent },
@@ -89,14 +93,14 @@ export const mix: Part = {
         'dirty reads per version query',
       ],
       [
-        ...rows.map(({ name, craq, tail, uncapped: { dirtyShare, questionsPerRead } }) => [
+        ...rows.map(({ name, craq, tail, uncapped: { dirtyShare, queriesPerRead } }) => [
           name,
           formatReads(craq),
           formatReads(tail),
           percent(craq.dirtyShare),
-          craq.questionsPerRead.toFixed(3),
+          craq.queriesPerRead.toFixed(3),
           percent(dirtyShare),
-          questionsPerRead === 0 ? '-' : (dirtyShare / questionsPerRead).toFixed(1),
+          queriesPerRead === 0 ? '-' : (dirtyShare / queriesPerRead).toFixed(1),
         ]),
         ['paper, none', '59.9k', '20.6k', '0 %', '0', '-', '-'],
         ['paper, most', '39.9k', '20.4k', '62 %', '0.62', '-', '1.0'],

@@ -15,7 +15,7 @@ const CHANGED = Buffer.from('"rows_affected":1');
  */
 export interface Client extends Disposable {
   read(): Promise<string | null>;
-  /** If `version` is given, the write is a test-and-set. */
+  /** Updates the test row. If `version` is given, fails unless the row has that version. */
   write(version?: number): Promise<string | null>;
 }
 
@@ -53,7 +53,7 @@ export async function openClient(node: NodeSpec): Promise<Client> {
   };
 }
 
-/** The version of the object, which is the number of writes so far. */
+/** Reads the version of the test row. Each write increments it, so it counts the writes so far. */
 export async function readVersion(node: NodeSpec): Promise<number> {
   return (await readRows(ask(node), 'linearizable', [SELECT]))[0]?.[0]?.[0] ?? NaN;
 }

@@ -1,4 +1,5 @@
-// npm run bench -- craq: the evaluation of the CRAQ paper. docs/craq.md describes the method.
+// npm run bench -- craq: repeats the experiments of the CRAQ paper. See docs/craq.md for the
+// method.
 
 import { mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,21 +18,24 @@ const PARTS: Readonly<Record<string, Part>> = { reads, mix, uncapped, writes, la
 const NAMES = [...Object.keys(PARTS), 'recovery'];
 const DOCS = path.join(import.meta.dirname, '../../docs');
 const CAP = 200;
-/** The lowest allowed `--cap`. Below it, a measurement contains too few batches of responses. */
+/**
+ * The lowest allowed `--cap`, in messages per second. At a lower rate, too few batches of responses
+ * arrive during a measurement to compute the throughput.
+ */
 const CAP_MIN = 100;
 /**
- * Below this many messages per second, timers are slowed in proportion, so that heartbeats and
- * leases still use the same fraction of a node's rate limit.
+ * If the rate limit is below this many messages per second, the nodes' timers are slowed in
+ * proportion. Otherwise heartbeats and lease renewals would use up too much of the limit.
  */
 const REAL_TIME_CAP = 1000;
 
 /** The output of `craq --help`. */
 export const CRAQ_HELP: string = `npm run bench -- craq [options]
 
-  --parts LIST  any of ${NAMES.join(', ')} (all)
-  --cap N       rate limit of each node, in messages per second (${CAP}); below ${REAL_TIME_CAP},
-                the nodes' timers are slowed in proportion
-  --write       replace the tables and plots of these parts in docs/craq.md
+  --parts LIST  the parts to run, from ${NAMES.join(', ')} (default: all)
+  --cap N       rate limit of each node, in messages per second (default: ${CAP});
+                below ${REAL_TIME_CAP}, the nodes' timers are slowed in proportion
+  --write       replace the tables and plots of the selected parts in docs/craq.md
   --assert      exit with 1 when a target is missed, or the machine was too busy to measure it
 `;
 

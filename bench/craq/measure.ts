@@ -7,20 +7,23 @@ import type { Usage } from './node-process.ts';
 import { type Rate, type Run, type Sample, sum } from './run.ts';
 import { ask, itemAt, type Testbed } from './testbed.ts';
 
-/** Equals the number of outstanding requests per client in the CRAQ paper. */
+/** Clients per node. The CRAQ paper keeps the same number of requests outstanding per client. */
 const CLIENTS = 50;
 const DIRTYING_WRITERS = 8;
 const WARM_UP_MS = 400;
-/** A node that uses less than this fraction of its rate limit had a different bottleneck. */
+/** The fraction of its rate limit that a node must use to count as saturated. */
 const BUSY_MIN = 0.98;
-/** Above this write percentage, readers wait for the head, so only the head must reach its cap. */
+/**
+ * Above this write percentage, clients mostly wait for their writes at the head of the chain. The
+ * other nodes are then not expected to reach their rate limit.
+ */
 const READ_BOUND_PERCENT = 5;
 const HUB_FACTOR = 5;
 
 /**
  * Runs clients against `members`, of which the first is the head or the leader.
  *
- * @throws {Error} when a request fails, or the object's version differs from the count of writes
+ * @throws {Error} when a request fails, or a write was lost or applied twice
  */
 export async function measure(
   testbed: Testbed,
@@ -70,7 +73,7 @@ export async function measure(
   const after = await readCounters(members);
   const version = await readVersion(itemAt(members, -1));
   if (version !== state.version)
-    throw new Error(`The object has version ${version}, expected ${state.version}`);
+    throw new Error(`The test row has version ${version}, expected ${state.version}`);
   const nodes = members.flatMap((member) => {
     const used = usage.get(member);
     return used ? [{ ...used, isReader: plans.some(({ node }) => node === member) }] : [];
@@ -82,7 +85,7 @@ export async function measure(
     seconds,
     nodes,
     dirtyShare: (after.dirty - before.dirty) / chainReads,
-    questionsPerRead: (after.questions - before.questions) / chainReads,
+    queriesPerRead: (after.queries - before.queries) / chainReads,
     isDisturbed: run.isCapped && !reachedCap(run, nodes),
   };
 }
@@ -97,7 +100,10 @@ export class Tally {
     this.#latencies.record(answeredMs - sentMs);
   }
 
-  /** Computes the rate by least squares, so that a batch at either end does not distort it. */
+  /**
+   * Returns the throughput and latencies. Responses arrive in batches, so a plain count would
+   * depend on where the period starts and ends. The throughput is a least-squares fit instead.
+   */
   rate(): Rate {
     const times = this.#timesMs;
     const meanMs = sum(times, (ms) => ms) / times.length;
@@ -111,7 +117,8 @@ export class Tally {
 }
 
 function reachedCap({ writePercent }: Run, nodes: Sample['nodes']): boolean {
-  // A node that spends its cap mainly on control messages is the bottleneck for all others.
+  // If control messages saturate one node, the other nodes wait for it and cannot reach their own
+  // rate limits. That is a valid result, not a sign of a slow machine.
   const isHub = ({ busy, messages }: Usage): boolean =>
     busy >= BUSY_MIN && messages.control > HUB_FACTOR * messages.read;
   if (nodes.some(isHub)) return true;
@@ -152,6 +159,6 @@ async function readCounters(nodes: readonly NodeSpec[]) {
   return {
     reads: total('reads_total'),
     dirty: total('reads_total{version="dirty"}'),
-    questions: total('version_queries_total'),
+    queries: total('version_queries_total'),
   };
 }

@@ -6,7 +6,7 @@ import { itemAt } from './testbed.ts';
 
 const KINDS = ['read', 'write', 'log', 'control'] as const;
 
-/** Measures reads without a cap, and predicts the throughput if each node had its own CPU. */
+/** Measures reads without a rate limit, and predicts the throughput with one CPU per node. */
 export const uncapped: Part = {
   runs: [{ writePercent: 100 }, ...ROWS.flatMap((row) => MODES.map((mode) => ({ ...row, mode })))],
   report(results) {

@@ -8,10 +8,16 @@ import { TOPIC } from '../../src/replica/topics.ts';
 import { Router } from '../../src/serve/http/router.ts';
 import { Cap } from './cap.ts';
 
-/** A command from the parent: start with `args`, or set the cap and report the recent `Usage`. */
-export type Order = { readonly args: readonly string[] } | { readonly cap: number };
+/**
+ * A command from the parent process. `args` starts the node with those arguments. `cap` sets a new
+ * rate limit, and the node replies with its `Usage` since the previous limit was set.
+ */
+export type NodeCommand = { readonly args: readonly string[] } | { readonly cap: number };
 
-/** A number per message kind: client reads and writes, log replication, other peer messages. */
+/**
+ * A count or a cost for each kind of message. `read` and `write` are client requests, `log` is log
+ * replication, and `control` covers all other messages between nodes.
+ */
 export type Messages = Record<'read' | 'write' | 'log' | 'control', number>;
 
 /** A node's message counts and CPU time during one measurement period. */
@@ -46,13 +52,13 @@ TcpTransport.prototype.start = function (events) {
   });
 };
 
-// Standard output is reserved for the result tables.
+// Silence the node. It shares standard output with the parent, which prints the results there.
 console.log = () => {};
 process.once('disconnect', () => process.kill(process.pid, 'SIGKILL'));
-process.on('message', (order: Order) => {
+process.on('message', (command: NodeCommand) => {
   // No reply is needed to the start command: the node notifies the parent once it listens.
-  if ('args' in order) void run(order.args).then((code) => process.exit(code));
-  else process.send?.(endPeriod(order.cap));
+  if ('args' in command) void run(command.args).then((code) => process.exit(code));
+  else process.send?.(endPeriod(command.cap));
 });
 
 function newPeriod() {

@@ -5,7 +5,7 @@ export interface Series {
   readonly values: readonly number[];
 }
 
-/** A pair of axes. The y axis starts at 0. */
+/** One chart within a plot, with its own axes. The y axis starts at 0. */
 export interface Panel {
   readonly title: string;
   readonly xLabel: string;
@@ -15,7 +15,7 @@ export interface Panel {
   readonly series: readonly Series[];
 }
 
-/** From the palette of Okabe and Ito, for readers who are color-blind. */
+/** Line colors from the Okabe-Ito palette, which color-blind readers can tell apart. */
 const COLORS = ['#0072b2', '#d55e00', '#009e73', '#cc79a7', '#24292f'];
 const DASHES = ['none', 'none', '2 3', '9 3', '5 5'];
 const WIDTH = 840;
@@ -24,7 +24,10 @@ const MARGIN = { left: 48, right: 20, top: 34, bottom: 46 };
 const LEGEND_HEIGHT = 32;
 const COLUMNS_MAX = 3;
 
-/** Renders panels with a shared legend as SVG. The opaque background also suits dark pages. */
+/**
+ * Renders panels with a shared legend as SVG. The background is white rather than transparent, so
+ * that the plot is also readable on dark pages.
+ */
 export function plot(panels: readonly Panel[]): string {
   const names = [...new Set(panels.flatMap(({ series }) => series.map(({ name }) => name)))];
   const columns = Math.min(COLUMNS_MAX, panels.length);
@@ -74,12 +77,12 @@ function draw(
     ),
     ...(ticks ?? xs).map((tick) => text([x(tick), bottom + 17], String(tick), 'middle')),
     ...series.flatMap(({ name, values }) => {
-      const look = names.indexOf(name);
+      const style = names.indexOf(name);
       const points = values.map((value, at) => [x(xs[at] ?? 0), y(value)]);
       const markers = points.map(
-        ([cx, cy]) => `<circle cx="${cx}" cy="${cy}" r="3" fill="${COLORS[look]}"/>`,
+        ([cx, cy]) => `<circle cx="${cx}" cy="${cy}" r="3" fill="${COLORS[style]}"/>`,
       );
-      return [line(points.join(' '), look), ...(ticks === undefined ? markers : [])];
+      return [line(points.join(' '), style), ...(ticks === undefined ? markers : [])];
     }),
   ];
 }
@@ -92,8 +95,8 @@ function levelsUpTo(maximum: number): readonly number[] {
   );
 }
 
-function line(points: string, look: number): string {
-  const stroke = `stroke="${COLORS[look]}" stroke-width="2" stroke-dasharray="${DASHES[look]}"`;
+function line(points: string, style: number): string {
+  const stroke = `stroke="${COLORS[style]}" stroke-width="2" stroke-dasharray="${DASHES[style]}"`;
   return `<polyline points="${points}" fill="none" ${stroke}/>`;
 }
 

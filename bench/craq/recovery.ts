@@ -11,21 +11,24 @@ import type { Section } from './run.ts';
 import { type Context, itemAt, Testbed } from './testbed.ts';
 
 /**
- * The rate limit per node. Outages depend on the timeouts, so this benchmark uses the default
- * timeouts and a rate limit that suits them.
+ * The rate limit of each node, in messages per second. `--cap` is ignored here, because it also
+ * scales the timeouts, and outages must be measured with the default timeouts.
  */
 const CAP = 400;
 const WARM_UP_REQUESTS = 20;
 const BEFORE_MS = 1000;
 const AFTER_MS = 2000;
 const STEP_MS = 100;
-/** Readers per node. Kept low so that a batch of reads takes much less than `STEP_MS`. */
+/** Readers per node. With few readers, a batch of reads is much shorter than one plot interval. */
 const READERS = 4;
 const PAUSE_MS = 10;
 /** Fewer writes than this in the second before the kill mean that the machine was overloaded. */
 const WRITES_BEFORE_MIN = 20;
 
-/** Node 0 is the coordinator. */
+/**
+ * The failures to measure. `order` lists the chain's nodes from head to tail, and `victim` is the
+ * node to kill. Node 0 is the chain's coordinator.
+ */
 const CASES = [
   { name: 'head', order: [1, 2, 3], victim: 1 },
   { name: 'middle', order: [1, 2, 3], victim: 2 },
@@ -34,12 +37,12 @@ const CASES = [
   { name: 'coordinator, not a member', order: [1, 2, 3], victim: 0 },
 ];
 
-/** When requests were answered, in milliseconds after the kill. */
+/** The times at which responses arrived, in milliseconds after the node was killed. */
 type Timeline = Record<'reads' | 'writes' | 'failedWrites', number[]>;
 
 /** Measures the outage after killing each member of a three-node chain, or its coordinator. */
 export async function recovery(context: Context): Promise<Section> {
-  console.error(`${CASES.length} kills on 4 nodes`);
+  console.error(`Measuring recovery from ${CASES.length} node failures in a cluster of 4 nodes`);
   await using testbed = await Testbed.make(
     { size: 4, syncDelayMs: 0 },
     { ...context, cap: CAP, slowdown: 1 },
@@ -81,7 +84,7 @@ export async function recovery(context: Context): Promise<Section> {
   return { text: formatTable(head, rows), plot: plot(panels), misses };
 }
 
-/** The longest time without an answer between the kill and the end of the timeline. */
+/** Returns the longest time without a response in the `AFTER_MS` after a node was killed. */
 export function longestGapMs(timesMs: readonly number[]): number {
   const ends = [...timesMs.filter((ms) => ms > 0 && ms < AFTER_MS), AFTER_MS];
   return Math.round(ends.reduce((most, ms, at) => Math.max(most, ms - (ends[at - 1] ?? 0)), 0));
@@ -153,11 +156,11 @@ function panelOf(title: string, lines: Readonly<Record<string, readonly number[]
   };
 }
 
-/** The rate in a window, as a share of the rate before the kill. */
+/** Returns the response rate in a time window, divided by the rate before the node was killed. */
 function relativeRate(timesMs: readonly number[], window: readonly [number, number]): number {
   const rate = ([from, to]: readonly [number, number]): number =>
     timesMs.filter((ms) => ms >= from && ms < to).length / (to - from);
   const before = rate([-BEFORE_MS, 0]);
-  if (before === 0) throw new Error('No request was answered in the second before the kill');
+  if (before === 0) throw new Error('No request was answered in the second before killing a node');
   return rate(window) / before;
 }

@@ -35,12 +35,12 @@ export interface Sample {
   /** The usage of each node, starting with the head or leader. */
   readonly nodes: readonly (Usage & { readonly isReader: boolean })[];
   readonly dirtyShare: number;
-  readonly questionsPerRead: number;
-  /** True if capped nodes did not reach their cap because the machine was too slow. */
+  readonly queriesPerRead: number;
+  /** True if the machine was too slow for the nodes to reach their rate limit. */
   readonly isDisturbed: boolean;
 }
 
-/** Returns the result of a run. */
+/** Looks up the result of the measurement with the given parameters. */
 export type Results = (run: Partial<Run>) => Sample;
 
 /** The report for one part of the benchmark. */
@@ -53,13 +53,16 @@ export interface Section {
   readonly misses?: readonly string[];
 }
 
-/** A part of the benchmark. */
+/** A part of the benchmark: the measurements that it needs, and a function that reports them. */
 export interface Part {
   readonly runs: readonly Partial<Run>[];
   readonly report: (results: Results) => Section;
 }
 
-/** Fills in the defaults. The fields always have the same order. */
+/**
+ * Fills in the default parameters. The fields always have the same order, so the JSON of the result
+ * can be used as a map key.
+ */
 export function complete(run: Partial<Run>): Run {
   return {
     length: 3,

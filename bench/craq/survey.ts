@@ -10,11 +10,12 @@ const SETTLE_MS = 1000;
 /** The number of measurements per cluster that may be repeated because the machine was busy. */
 const REPEATS_MAX = 2;
 
-/** Measures each different run once, with as few clusters as possible. */
+/** Runs the `wanted` measurements, skipping duplicates. Starts as few clusters as possible. */
 export async function survey(wanted: readonly Partial<Run>[], context: Context): Promise<Results> {
   const runs = [...new Map(wanted.map((run) => [keyOf(run), complete(run)])).values()];
   const samples = new Map<string, Sample>();
-  // Chains on slow disks share a cluster, since they measure only latency.
+  // Measurements with slow disks share one cluster for all chain lengths. They measure only
+  // latency, so the unused nodes do not matter.
   const clusters = Map.groupBy(runs, ({ length, syncDelayMs }) =>
     syncDelayMs > 0 ? `disks that are ${syncDelayMs} ms slower` : `${length} nodes`,
   );
@@ -34,8 +35,8 @@ async function* onCluster(runs: readonly Run[], context: Context): AsyncGenerato
   const { syncDelayMs } = itemAt(runs, 0);
   await using testbed = await Testbed.make({ size, syncDelayMs }, context);
   await testbed.start();
-  // Make the coordinator the head. Then it is neither the tail nor the Raft leader, and its work
-  // does not count against the cap of the single node that serves reads in those modes.
+  // Make the chain's coordinator the head. In two modes, only the tail or the Raft leader serves
+  // reads, and the coordinator's messages must not use up that node's rate limit.
   let nodes = await testbed.coordinatorFirst();
   await testbed.useChain(nodes);
   const arrange = async (run: Run): Promise<readonly NodeSpec[]> => {
@@ -49,7 +50,7 @@ async function* onCluster(runs: readonly Run[], context: Context): AsyncGenerato
   };
   let repeats = 0;
   for (const stage of [runs.filter((run) => !isRaft(run)), runs.filter(isRaft)]) {
-    // Capped runs come first because they depend least on JIT warm-up.
+    // Take the rate-limited measurements first, because they depend least on JIT warm-up.
     for (const [at, run] of stage
       .toSorted((a, b) => Number(b.isCapped) - Number(a.isCapped))
       .entries()) {

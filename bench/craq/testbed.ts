@@ -9,7 +9,7 @@ import { localCluster, nodeCommand, type NodeSpec } from '../../src/cli/processe
 import { connect } from '../../src/client/connect.ts';
 import { NODE_DEFAULTS } from '../../src/library/defaults.ts';
 import { Child } from '../child.ts';
-import type { Order, Usage } from './node-process.ts';
+import type { NodeCommand, Usage } from './node-process.ts';
 
 const TIMEOUT_MS = 20_000;
 
@@ -17,18 +17,18 @@ const TIMEOUT_MS = 20_000;
 export interface Context {
   /** The maximum number of messages that each node handles per second. */
   readonly cap: number;
-  /** The election timeout and the heartbeat interval, as multiples of their defaults. */
+  /** The factor by which the default election timeout and heartbeat interval are multiplied. */
   readonly slowdown: number;
   readonly directory: string;
   readonly signal: AbortSignal;
 }
 
-/** A cluster whose nodes can be rate-limited. Its only database has one object of 500 bytes. */
+/** A cluster whose nodes can be rate-limited. Its database holds one test row of 500 bytes. */
 export class Testbed implements AsyncDisposable {
   readonly nodes: readonly NodeSpec[];
   readonly context: Context;
   readonly #db: Quorlite;
-  readonly #running = new Map<NodeSpec, Child<Order, Usage>>();
+  readonly #running = new Map<NodeSpec, Child<NodeCommand, Usage>>();
 
   constructor(nodes: readonly NodeSpec[], context: Context) {
     this.nodes = nodes;
@@ -36,7 +36,7 @@ export class Testbed implements AsyncDisposable {
     this.#db = connect({ nodes: nodes.map((node) => ask(node).url), timeoutMs: TIMEOUT_MS });
   }
 
-  /** Chooses ports and folders; nothing runs before `start`. */
+  /** Chooses ports and directories for the nodes. Call `start` to run them. */
   static async make(
     shape: { readonly size: number; readonly syncDelayMs: number },
     context: Context,
@@ -55,7 +55,10 @@ export class Testbed implements AsyncDisposable {
     const stopped = this.nodes.filter((node) => !this.#running.has(node));
     await Promise.all(
       stopped.map((node) => {
-        const child = new Child<Order, Usage>(node.id, new URL('node-process.ts', import.meta.url));
+        const child = new Child<NodeCommand, Usage>(
+          node.id,
+          new URL('node-process.ts', import.meta.url),
+        );
         this.#running.set(node, child);
         return child.ask({ args: nodeCommand(node).slice(1) });
       }),
@@ -68,7 +71,7 @@ export class Testbed implements AsyncDisposable {
     await this.#db.databases.configure('main', { protocol: 'chain' });
   }
 
-  /** All nodes, beginning with the coordinator. The database must be on a chain. */
+  /** Returns all nodes, the chain's coordinator first. The database must use chain replication. */
   async coordinatorFirst(): Promise<readonly NodeSpec[]> {
     let id: string | null = null;
     await this.#until('there is a coordinator', async (node) => {
@@ -90,19 +93,22 @@ export class Testbed implements AsyncDisposable {
     );
   }
 
-  /** Converts the database to Raft, with this leader. */
+  /** Switches the database to Raft, and transfers leadership to `leader`. */
   async useRaft(leader: NodeSpec): Promise<void> {
     await this.#db.databases.configure('main', { protocol: 'raft' });
     await this.#until('Raft is ready', (node) => isReady(ask(node)));
     if ((await leaderOf(ask(leader))) !== leader.id)
       await this.#db.cluster.transferLeadership(leader.id);
     await this.#until(
-      `${leader.id} leads`,
+      `${leader.id} is the leader`,
       async (node) => (await leaderOf(ask(node))) === leader.id,
     );
   }
 
-  /** Sets the cap of the running nodes (0: none). Returns their usage since the last call. */
+  /**
+   * Sets the rate limit of every running node (0 for no limit). Returns each node's message counts
+   * and CPU time since the previous call.
+   */
   async setCap(cap: number): Promise<ReadonlyMap<NodeSpec, Usage>> {
     const answers = [...this.#running].map(
       async ([node, child]) => [node, await child.ask({ cap })] as const,

@@ -27,7 +27,7 @@ const LATENCIES: readonly (readonly [name: string, run: Partial<Run>, paper: str
   ['write, Raft', { ...ONE_WRITE, ...RAFT }, '-'],
 ];
 
-/** Measures write and test-and-set throughput by chain length, without a cap. */
+/** Measures write and test-and-set throughput by chain length, without a rate limit. */
 export const writes: Part = {
   runs: WRITES.flatMap(({ run }) => [...byLength(run), ...byLength({ ...run, ...RAFT })]),
   report(results) {
@@ -50,7 +50,7 @@ export const writes: Part = {
   },
 };
 
-/** Measures latency by chain length, without a cap. */
+/** Measures latency by chain length, without a rate limit. */
 export const latency: Part = {
   runs: LATENCIES.flatMap(([, run]) => byLength(run)),
   report(results) {

@@ -15,7 +15,7 @@ const CONTENT_LENGTH = /\r\ncontent-length: *(\d+)/i;
 const CHUNKED = /\r\ntransfer-encoding: *chunked/i;
 /** The position of the status code in `HTTP/1.1 200`. */
 const STATUS = { start: 9, end: 12 } as const;
-/** None of the benchmarked servers sends headers this large. */
+/** The size limit for response headers. It is far above what any benchmarked server sends. */
 const HEADER_BYTES_MAX = 64 * 1024;
 
 /** Buffers the bytes of one connection until a response is complete. */

@@ -45,7 +45,7 @@ class ClosedLoop {
   readonly #clients: Client[] = [];
   readonly #failed = Promise.withResolvers<never>();
   readonly #drained = Promise.withResolvers<void>();
-  /** Null outside the measurement period. */
+  /** The latencies recorded so far. Null during the warm-up and after the measurement has ended. */
   #latencies: Histogram | null = null;
   #draining = false;
   #busy = 0;
@@ -126,7 +126,7 @@ class ClosedLoop {
     this.#latencies?.record(performance.now() - client.sentAtMs);
     if (!this.#isGood(answer)) {
       const excerpt = answer.body.toString('latin1', 0, EXCERPT_BYTES);
-      this.#failed.reject(new Error(`Answered ${answer.status}: ${excerpt}`));
+      this.#failed.reject(new Error(`Unexpected response (HTTP ${answer.status}): ${excerpt}`));
       return;
     }
     this.#acknowledged++;

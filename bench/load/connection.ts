@@ -20,8 +20,8 @@ export interface ConnectionEvents {
 }
 
 /**
- * Shared by all connections. This is safe because each read is processed before the next starts.
- * Separate buffers for 64 connections would evict each other from the CPU cache.
+ * The receive buffer of all connections. Sharing it is safe because each read is processed before
+ * the next starts. Separate buffers for 64 connections would evict each other from the CPU cache.
  */
 const READ_BUFFER = Buffer.allocUnsafeSlow(256 * 1024);
 

@@ -21,7 +21,7 @@ interface Result {
 
 const INSERT = /^insert/i;
 
-/** Native SQLite in this process. In WAL mode with `synchronous = FULL`, a commit syncs once. */
+/** Opens `file` with native SQLite in this process, configured to sync once per commit. */
 export function openPlain(file: string): BatchTarget {
   const database = new DatabaseSync(file, { enableForeignKeyConstraints: false });
   database.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL');

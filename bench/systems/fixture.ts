@@ -9,11 +9,11 @@ const REQUEST_MS = 30_000;
 export interface Acknowledged {
   person: number;
   batch: number;
-  /** True if a request failed, so its outcome and that of concurrent requests is unknown. */
+  /** True if a request failed. The tables may then have more rows than were acknowledged. */
   uncertain: boolean;
 }
 
-/** Adds the rows written by `answers` successful requests to the counts in `rows`. */
+/** Updates the row counts in `rows` after `operation` has succeeded `answers` times. */
 export function acknowledge(rows: Acknowledged, operation: Operation, answers: number): void {
   if (operation.kind === 'insert') rows.person += answers;
   if (operation.kind === 'transaction') rows.batch += answers * operation.rows;

@@ -18,7 +18,7 @@ export type LibraryQuestion =
 /** The operations that can be measured. */
 export type LibraryOperation = 'insert' | 'transaction';
 
-/** Totals for concurrent callers that each make one call at a time. */
+/** The result of a measurement over all callers. `cpuMicroseconds` is the CPU time per call. */
 export interface LibraryResult {
   readonly calls: number;
   readonly elapsedMs: number;

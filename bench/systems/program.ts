@@ -1,9 +1,12 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
 
-/** Enough lines to keep the error message even if the program prints its usage after it. */
+/**
+ * The number of stderr lines to keep. It is large enough to include an error message even if the
+ * program prints its usage text afterwards.
+ */
 const LAST_LINES_MAX = 20;
-/** The process is killed if it does not exit within this time. */
+/** How long a process may take to exit after SIGTERM before it is sent SIGKILL. */
 const STOP_MS = 3000;
 
 /** A third-party server process that can be restarted. */
@@ -69,5 +72,5 @@ export class Program {
 export function problemOf(name: string, programs: readonly Program[]): string | null {
   const ended = programs.find((program) => program.endedByItself);
   if (ended === undefined) return null;
-  return `Cannot measure ${name}: a node exited:\n  ${ended.lastLines.join('\n  ')}`;
+  return `Cannot measure ${name}: a node exited unexpectedly.\n  ${ended.lastLines.join('\n  ')}`;
 }

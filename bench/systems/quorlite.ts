@@ -7,7 +7,7 @@ export interface QuorliteSettings {
   readonly name: string;
   readonly nodes: number;
   readonly directory: string;
-  /** Every sync of the disk takes this much longer. */
+  /** The delay added to every disk sync, to simulate a slow disk. */
   readonly syncDelayMs: number;
   /** The certificate for client and peer connections, or null to disable TLS. */
   readonly tls: BenchCertificate | null;
@@ -94,5 +94,5 @@ function toServerNode({ spec, pid }: NodeProcess): ServerNode {
 
 function explain(name: string, exit: NodeExit): string {
   const lines = exit.lastLines.join('\n  ');
-  return `Cannot measure ${name}: node ${exit.id} ${describeExit(exit)}:\n  ${lines}`;
+  return `Cannot measure ${name}: node ${exit.id} ${describeExit(exit)}.\n  ${lines}`;
 }

@@ -32,7 +32,7 @@ export type PlainAnswer =
   | { readonly kind: 'counted'; readonly person: number; readonly batch: number }
   | { readonly kind: 'failed'; readonly message: string };
 
-/** `node:sqlite` in a process of its own: no HTTP, no replication, one caller. */
+/** Runs `node:sqlite` in a child process, with one caller and without HTTP or replication. */
 export class PlainSqlite implements AsyncDisposable {
   readonly #child = new Child<PlainQuestion, PlainAnswer>(
     'plain SQLite',
@@ -44,7 +44,7 @@ export class PlainSqlite implements AsyncDisposable {
     await this.#ask({ kind: 'open', file, durability });
   }
 
-  /** Repeats an operation for some time. */
+  /** Repeats `operation` for `measureMs`, and returns the call count, latencies and CPU time. */
   async measure(
     operation: Operation,
     durability: Durability,

@@ -25,7 +25,7 @@ const PROCESS = new URL('./process.ts', import.meta.url);
 /** The results of all rounds for one number of workers. */
 export interface TransactionSamples {
   readonly workers: number;
-  /** The minimum target for our throughput divided by dqlite's. */
+  /** The lowest acceptable ratio of quorlite's throughput to dqlite's. */
   readonly ratioMin: number;
   readonly rounds: Readonly<Record<Way, TransactionResult>>[];
 }
@@ -58,7 +58,7 @@ export class TransactionComparison implements AsyncDisposable {
     await this.#measureAll(WORKERS_MAX, settleMs);
   }
 
-  /** Measures each number of workers once. */
+  /** Runs one round, which measures every system with each number of concurrent workers. */
   async measure({ measureMs }: Timing): Promise<void> {
     for (const { workers, rounds } of this.samples) {
       rounds.push(await this.#measureAll(workers, measureMs));
@@ -75,8 +75,8 @@ export class TransactionComparison implements AsyncDisposable {
       .filter((system) => sums[system] !== this.#committed[system])
       .map(
         (system) =>
-          `the counters of ${system} add up to ${sums[system]}, but ` +
-          `${this.#committed[system]} increments were committed`,
+          `the counters in ${system === 'ours' ? 'quorlite' : system} add up to ${sums[system]}, ` +
+          `but ${this.#committed[system]} increments were committed`,
       );
   }
 

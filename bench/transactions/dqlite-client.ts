@@ -12,9 +12,9 @@ const FAILURE = 0;
 const WORD = 8;
 const VERSION = 1;
 const INTEGER = 1;
-/** The format of the cluster request that includes each member's role. */
+/** The format number that makes dqlite include each member's role when it lists the cluster. */
 const WITH_ROLES = 1;
-/** SQLite's primary result code, which is the lowest byte of an error code. */
+/** SQLite's result code for "database is locked". It is the lowest byte of dqlite's error code. */
 const SQLITE_BUSY = 5;
 
 /** The membership of a dqlite cluster. */
@@ -142,7 +142,7 @@ function words(...values: readonly number[]): Buffer {
   return bytes;
 }
 
-/** Encodes a zero-terminated string, padded to whole words. */
+/** Encodes a zero-terminated string, padded to a multiple of 8 bytes. */
 function text(value: string): Buffer {
   const bytes = Buffer.alloc(WORD * Math.ceil((value.length + 1) / WORD));
   bytes.write(value, 'latin1');

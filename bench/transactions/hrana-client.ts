@@ -34,7 +34,8 @@ export class HranaClient implements SqlClient {
     this.#connection.send(Buffer.from(`${head}Content-Type: application/json\r\n\r\n${body}`));
     const text = (await this.#waiting.promise).toString();
     const { baton, results } = JSON.parse(text) as Pipeline;
-    if (results?.some(({ type }) => type !== 'ok') !== false) throw new Error(`Hrana: ${text}`);
+    if (results?.some(({ type }) => type !== 'ok') !== false)
+      throw new Error(`A Hrana request failed:${text}`);
     this.#baton = baton;
     return Number(results.at(-1)?.response.result.rows[0]?.[0]?.value ?? 0);
   }

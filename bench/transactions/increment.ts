@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 
 import type { Target } from '../load/connection.ts';
 
-/** A statement, then its parameters. */
+/** The SQL text of a statement, followed by its parameter values. */
 export type Statement = readonly [string, ...number[]];
 
 /** A database connection that supports interactive transactions. */
@@ -53,7 +53,10 @@ export const WRITE_COUNTER = 'UPDATE counter SET value = ? WHERE id = ?';
 /** Sums the counters. The sum equals the number of committed transactions. */
 export const SUM_COUNTERS = 'SELECT sum(value) FROM counter';
 
-/** The pause before retrying a locked transaction. At 16 workers, this value suited dqlite best. */
+/**
+ * The average pause before retrying after "database is locked". This value gave dqlite its best
+ * results with 16 workers.
+ */
 const LOCKED_MS = 40;
 
 /** Increments a counter in a transaction of three requests. @throws {LockedError} */

@@ -19,6 +19,6 @@ test('selectRows() selects all workloads by default', () => {
   assert.ok(selectRows([], true).workloads.length < WORKLOADS.length);
 });
 
-test('selectRows() refuses a name that selects nothing', () => {
+test('selectRows() throws if a name matches no workload', () => {
   assert.throws(() => selectRows(['insert/lead'], false), /choose from insert\/leader\/1/);
 });

@@ -1,6 +1,6 @@
 import { OVERLOAD_CLIENTS, type Workload } from './workload.ts';
 
-/** The minimum target for our throughput divided by rqlite's, by number of clients. */
+/** The lowest acceptable ratio of quorlite's throughput to rqlite's, by number of clients. */
 const RATIO_MIN: Readonly<Record<number, number>> = { 1: 2.2, 64: 4.5 };
 const LARGE_TRANSACTION_RATIO_MIN = 7;
 

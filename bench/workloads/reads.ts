@@ -6,15 +6,15 @@ import {
   type Workload,
 } from './workload.ts';
 
-/** The minimum target for our throughput divided by rqlite's, by number of clients. */
+/** The lowest acceptable ratio of quorlite's throughput to rqlite's, by number of clients. */
 const RATIO_MIN: Readonly<Record<number, number>> = { 1: 1.15, 64: 2.8 };
 const LINEARIZABLE_RATIO_MIN: Readonly<Record<number, number>> = { 64: 9 };
 const SCAN_RATIO_MIN = 4;
 
 /**
- * Reads by primary key: `none` and `weak` on the leader, and `linearizable` on a follower, where it
- * costs most. rqlite 8.26 treats `linearizable` as `weak`, so it is measured with `strong`, which
- * has the same guarantee.
+ * Workloads that read one row by primary key. The levels `none` and `weak` are measured on the
+ * leader. `linearizable` is measured on a follower, where it costs most. rqlite 8.26 treats
+ * `linearizable` as `weak`, so rqlite gets `strong` instead, which does give linearizable reads.
  */
 export const POINT_READS: readonly Workload[] = (['none', 'weak', 'linearizable'] as const).flatMap(
   (level) =>

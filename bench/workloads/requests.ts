@@ -67,12 +67,12 @@ function transaction(first: number, rows: number): readonly Statement[] {
   return Array.from({ length: rows }, (_, n) => [INSERT_BATCH, ...personOf(first + n)]);
 }
 
-/** The bytes of a GET request. */
+/** Encodes an HTTP GET request. */
 export function get(target: Target, path: string): Buffer {
   return Buffer.from(`GET ${path} HTTP/1.1\r\nHost: ${target.host}:${target.port}\r\n\r\n`);
 }
 
-/** The bytes of a POST request with statements. */
+/** Encodes an HTTP POST request whose body is `statements` as JSON. */
 export function post(target: Target, path: string, statements: readonly Statement[]): Buffer {
   const body = JSON.stringify(statements);
   return Buffer.from(

@@ -1,10 +1,10 @@
-/** Ten times the number of clients at which throughput peaks. */
+/** The number of clients in overload tests: ten times the number at which throughput peaks. */
 export const OVERLOAD_CLIENTS = 640;
 
 /** Which node of a cluster a workload talks to. */
 export type Role = 'leader' | 'follower';
 
-/** How fresh a read must be; rqlite 8.26 has no `linearizable`, its nearest is `strong`. */
+/** A read consistency level. rqlite 8.26 lacks `linearizable`, so it is measured with `strong`. */
 export type ReadLevel = 'none' | 'weak' | 'linearizable' | 'strong';
 
 /** Whether a point read passes its key as a literal in the SQL text or as a bound parameter. */
@@ -17,16 +17,19 @@ export type Operation =
   | { readonly kind: 'point-read'; readonly level: ReadLevel; readonly form: ReadForm }
   | { readonly kind: 'scan'; readonly level: ReadLevel };
 
-/** An operation that clients send to one node in a closed loop. One row of the result table. */
+/**
+ * An operation that clients repeat against one node, each with one request at a time. Each workload
+ * is one row of the result table.
+ */
 export interface Workload {
   /** The name that `--rows` matches, such as `insert/leader/64`. */
   readonly name: string;
   readonly role: Role;
   readonly clients: number;
   readonly operation: Operation;
-  /** The equivalent for rqlite. It differs only if rqlite does not support `operation`. */
+  /** The operation to run on rqlite. It equals `operation` unless rqlite does not support that. */
   readonly rqliteOperation: Operation;
-  /** The minimum target for our throughput divided by rqlite's, or null if there is none. */
+  /** The lowest acceptable ratio of quorlite's throughput to rqlite's, or null for no target. */
   readonly ratioMin: number | null;
   /** Whether `--quick` includes this workload. */
   readonly quick: boolean;

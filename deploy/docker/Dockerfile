@@ -4,7 +4,7 @@ WORKDIR /build
 COPY package.json package-lock.json ./
 RUN npm ci
 COPY . .
-# The image gets the published files, with the dependency versions of the lock file.
+# Keep only the files of the npm package, and its dependencies as pinned in package-lock.json.
 RUN npm pack \
   && tar -xzf quorlite-*.tgz \
   && npm ci --omit=dev --omit=optional --ignore-scripts \
@@ -14,9 +14,9 @@ FROM node:24-bookworm-slim
 COPY --from=build /build/package /opt/quorlite
 RUN ln -s /opt/quorlite/bin/quorlite.js /usr/local/bin/quorlite \
   && install -d -o 1000 -g 1000 /data
-# A number, so that Kubernetes can check runAsNonRoot.
+# Use a numeric user id, because Kubernetes cannot enforce runAsNonRoot for a user name.
 USER 1000:1000
-# A subdirectory, because the root of a volume may contain lost+found.
+# Store the data in a subdirectory, because the root of a volume may already contain lost+found.
 ENV QUORLITE_DATA=/data/quorlite
 VOLUME /data
 EXPOSE 4001 4002

@@ -1,6 +1,7 @@
 # Three nodes that find each other through DNS. See docs/deploy.md.
 
-# The name of this service resolves to all pods, including those that are not ready.
+# Nodes find each other through this service. Its DNS name resolves to all pods, including those
+# that are not ready.
 apiVersion: v1
 kind: Service
 metadata: { name: quorlite-nodes }
@@ -31,7 +32,8 @@ metadata: { name: quorlite }
 spec:
   serviceName: quorlite-nodes
   replicas: 3
-  # No pod is ready without a majority, so the pods must start together.
+  # Start all pods at once. By default, Kubernetes would wait for the first pod to be ready, but no
+  # pod becomes ready until the nodes have formed a cluster.
   podManagementPolicy: Parallel
   minReadySeconds: 10
   selector: { matchLabels: { app: quorlite } }
@@ -40,7 +42,8 @@ spec:
     spec:
       terminationGracePeriodSeconds: 30
       automountServiceAccountToken: false
-      # Service links would add QUORLITE_* variables, which is the prefix of the options.
+      # Service links would add environment variables named QUORLITE_*, and quorlite uses that
+      # prefix for its own options.
       enableServiceLinks: false
       securityContext:
         runAsNonRoot: true

@@ -1,4 +1,5 @@
-# Alerts for Prometheus; `runbook` names the page of this repository that says what to do.
+# Prometheus alert rules. Each `runbook` annotation is the path of a page in this repository that
+# explains how to respond.
 groups:
   - name: quorlite
     rules:
@@ -7,14 +8,14 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.instance }} does not answer'
+          summary: 'Prometheus cannot scrape {{ $labels.instance }}'
           runbook: docs/runbook/QuorliteNodeDown.md
       - alert: QuorliteNoLeader
         expr: quorlite_raft_has_leader == 0
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.instance }} knows no leader of {{ $labels.database }}'
+          summary: '{{ $labels.instance }} has no leader for database {{ $labels.database }}'
           runbook: docs/runbook/QuorliteNoLeader.md
       - alert: QuorliteDiskFull
         expr: quorlite_disk_low == 1
@@ -45,21 +46,21 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: 'Syncs on {{ $labels.instance }} take {{ $value | humanizeDuration }}'
+          summary: 'Disk syncs on {{ $labels.instance }} take {{ $value | humanizeDuration }} (p99)'
           runbook: docs/runbook/QuorliteSlowDisk.md
       - alert: QuorliteMemberMissing
         expr: quorlite_members_connected < quorlite_members - 1
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} does not reach all other members'
+          summary: '{{ $labels.instance }} cannot reach at least one other cluster member'
           runbook: docs/runbook/QuorliteMemberMissing.md
       - alert: QuorliteMemberBehind
         expr: quorlite_replication_lag_entries > 10000
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.member }} lacks {{ $value }} entries of {{ $labels.database }}'
+          summary: '{{ $labels.member }} is {{ $value }} log entries behind in database {{ $labels.database }}'
           runbook: docs/runbook/QuorliteMemberBehind.md
       - alert: QuorliteLeaderChanges
         expr: increase(quorlite_raft_leader_changes_total{database="main"}[30m]) > 3
@@ -74,7 +75,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: 'Requests to {{ $labels.instance }} wait {{ $value | humanizeDuration }} for their turn'
+          summary: 'Event loop delay on {{ $labels.instance }} is {{ $value | humanizeDuration }} (p99)'
           runbook: docs/runbook/QuorliteEventLoopHeldUp.md
       - alert: QuorliteBackupsFail
         expr: |
@@ -90,5 +91,5 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: 'The chain of {{ $labels.database }} lacks {{ $value }} of its members'
+          summary: 'The replication chain of database {{ $labels.database }} is missing {{ $value }} of its members'
           runbook: docs/runbook/QuorliteChainMemberMissing.md
