@@ -90,10 +90,15 @@ export class ScriptPlan {
   flush(): readonly PlannedRequest[] {
     if (this.#batch.length === 0) return [];
     const statements = this.#batch;
+    this.discardBatch();
+    return [{ kind: 'batch', statements }];
+  }
+
+  /** Empties the pending batch without sending its statements. */
+  discardBatch(): void {
     this.#batch = [];
     this.#length = 0;
     this.#reads = 0;
-    return [{ kind: 'batch', statements }];
   }
 
   /** Discards the open transaction. None of its statements have been sent. */

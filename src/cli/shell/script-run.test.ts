@@ -40,6 +40,7 @@ class FakeCluster implements Connection {
 
 interface Run {
   readonly cluster: FakeCluster;
+  readonly session: Session;
   readonly output: string;
   readonly error: string | null;
 }
@@ -74,10 +75,10 @@ async function run(
   };
   try {
     await runScript(session, script);
-    return { cluster, output, error: null };
+    return { cluster, session, output, error: null };
   } catch (error) {
     assert.ok(error instanceof QuorliteError);
-    return { cluster, output, error: error.message };
+    return { cluster, session, output, error: error.message };
   }
 }
 
@@ -152,4 +153,21 @@ test('runScript() runs commands between statements, and stops at .quit', async (
 test('runScript() takes a last statement without a semicolon', async () => {
   const { cluster } = await run('INSERT 1;\nINSERT 2');
   assert.deepEqual(cluster.applied, ['INSERT 1;', 'INSERT 2']);
+});
+
+test('runScript() runs the statements before a COMMIT that has no BEGIN', async () => {
+  const script = 'DELETE 1; COMMIT; INSERT 2;';
+  const { cluster, error } = await run(script);
+  assert.equal(error, 'Cannot run x.sql:1: no transaction is active');
+  assert.deepEqual(cluster.applied, ['DELETE 1;']);
+  const continued = await run(script, new FakeCluster(), false);
+  assert.equal(continued.output, '[no transaction is active]');
+  assert.deepEqual(continued.cluster.applied, ['DELETE 1;', 'INSERT 2;']);
+});
+
+test('a statement that was skipped because of an error does not run later', async () => {
+  // The second statement is too long to join the first one, so it starts a new batch.
+  const { cluster, session } = await run(`FAIL 1; INSERT '${'x'.repeat(300_000)}';`);
+  await session.flush();
+  assert.equal(cluster.applied.length, 0);
 });

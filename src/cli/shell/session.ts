@@ -2,7 +2,13 @@ import type { ReadLevel } from '../../base/read-level.ts';
 import type { RowSet } from './cell.ts';
 import type { Connection, RequestSettings, StatementOutcome } from './connection.ts';
 import type { Output } from './output.ts';
-import { type PlacedStatement, type PlannedRequest, roleOf, ScriptPlan } from './plan.ts';
+import {
+  type PlacedStatement,
+  type PlannedRequest,
+  roleOf,
+  ScriptError,
+  ScriptPlan,
+} from './plan.ts';
 import { formatRows, type RowFormat } from './rows.ts';
 import { Runner } from './runner.ts';
 
@@ -62,10 +68,7 @@ export class Session {
       connection: settings.connection,
       settings: () => this.#requestSettings(),
       onOutcome: (outcome) => this.#show(outcome),
-      onFailure: (error) => {
-        if (this.is.bail) throw error;
-        settings.onError(error.message);
-      },
+      onFailure: (error) => this.#fail(error),
     });
   }
 
@@ -86,7 +89,7 @@ export class Session {
       await this.#runAll([{ kind: 'alone', statement: plan }]);
     }
     const wasOpen = this.plan.begin !== null;
-    await this.#runAll(this.plan.add(statement));
+    await this.#addToPlan(statement);
     const begins = !wasOpen && this.plan.begin !== null;
     if (begins && this.#settings.describe !== null) this.write(`${BEGUN}\n`);
   }
@@ -113,6 +116,32 @@ export class Session {
    */
   async rowsOf(sql: string): Promise<RowSet> {
     return this.#runner.rowsOf(sql);
+  }
+
+  async #addToPlan(statement: PlacedStatement): Promise<void> {
+    let ready: readonly PlannedRequest[];
+    try {
+      ready = this.plan.add(statement);
+    } catch (error) {
+      if (!(error instanceof ScriptError)) throw error;
+      // The statement is a misplaced BEGIN, COMMIT or ROLLBACK. As with any other failure, the
+      // statements before it must run before the error is reported.
+      await this.flush();
+      this.#fail(error);
+      return;
+    }
+    try {
+      await this.#runAll(ready);
+    } catch (error) {
+      // `statement` may be waiting in a new batch. It comes after the failure, so it must not run.
+      this.plan.discardBatch();
+      throw error;
+    }
+  }
+
+  #fail(error: ScriptError): void {
+    if (this.is.bail) throw error;
+    this.#settings.onError(error.message);
   }
 
   #requestSettings(): RequestSettings {
