@@ -15,8 +15,9 @@ export async function runLines(shell: Shell, source: AsyncIterable<string>): Pro
       await lines.take(line.trim());
     } catch (error) {
       session.signal?.throwIfAborted();
+      // Keep an open transaction, as SQLite's shell does. If it were discarded, its remaining
+      // statements would be committed without the earlier ones.
       session.write(errorLine(error));
-      lines.restart();
     }
     if (shell.isOver) break;
   }
