@@ -33,7 +33,7 @@ export class Runner {
   async run(request: PlannedRequest): Promise<void> {
     switch (request.kind) {
       case 'alone':
-        return this.#runAll([request.statement], false);
+        return this.#runAlone(request.statement);
       case 'transaction':
         return this.#runTransaction(request.begin, request.statements);
       case 'batch':
@@ -53,17 +53,18 @@ export class Runner {
   async #runBatch(statements: readonly PlacedStatement[]): Promise<void> {
     const [first] = statements;
     if (first === undefined) return;
-    if (statements.length === 1) return this.#runAll([first], false);
+    if (statements.length === 1) return this.#runAlone(first);
     const outcomes = await this.#request(statements, true);
     const failed = firstFailure(outcomes, statements.length);
     if (failed === null) return this.#show(outcomes);
-    // The whole batch was rolled back. Rerun the statements before the one that failed.
-    const sound = statements.slice(0, failed.at);
-    if (sound.length > 0) await this.#runAll(sound, true);
-    const failing = statements[failed.at] ?? first;
+    // If the commit failed, treat the last statement as the cause, so that each rerun is shorter.
+    const at = Math.min(failed.at, statements.length - 1);
+    // The whole batch was rolled back. Rerun the statements before the one that failed. One of them
+    // may fail this time, for example because another client has changed the data.
+    await this.#runBatch(statements.slice(0, at));
     // Retry the statement alone: it may have failed only because it was inside a transaction.
-    await this.#runAll([failing], false);
-    await this.#runBatch(statements.slice(failed.at + 1));
+    await this.#runAlone(statements[at] ?? first);
+    await this.#runBatch(statements.slice(at + 1));
   }
 
   async #runTransaction(
@@ -81,12 +82,12 @@ export class Runner {
     );
   }
 
-  /** Runs statements as one request. Reports the first error, if any, and does not retry. */
-  async #runAll(statements: readonly PlacedStatement[], transaction: boolean): Promise<void> {
-    const outcomes = await this.#request(statements, transaction);
-    const failed = firstFailure(outcomes, statements.length);
+  /** Runs one statement outside a transaction. Reports its error, if any, and does not retry. */
+  async #runAlone(statement: PlacedStatement): Promise<void> {
+    const outcomes = await this.#request([statement], false);
+    const failed = firstFailure(outcomes, 1);
     if (failed === null) return this.#show(outcomes);
-    this.#settings.onFailure(new ScriptError(statements[failed.at]?.line ?? 0, failed.message));
+    this.#settings.onFailure(new ScriptError(statement.line, failed.message));
   }
 
   async #request(

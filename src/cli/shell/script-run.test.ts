@@ -26,7 +26,9 @@ class FakeCluster implements Connection {
     const outcomes: StatementOutcome[] = [];
     for (const sql of statements) {
       const fails = /FAIL/.test(sql) || (settings.transaction && /LONELY/.test(sql));
-      if (fails) return [...outcomes, { kind: 'error', message: `no such thing: ${sql}` }];
+      const failsOnRerun = /RACED/.test(sql) && this.requests.length > 1;
+      if (fails || failsOnRerun)
+        return [...outcomes, { kind: 'error', message: `no such thing: ${sql}` }];
       outcomes.push(
         sql.startsWith('SELECT')
           ? { kind: 'rows', rows: { columns: ['c'], rows: [[sql]] } }
@@ -170,4 +172,12 @@ test('a statement that was skipped because of an error does not run later', asyn
   const { cluster, session } = await run(`FAIL 1; INSERT '${'x'.repeat(300_000)}';`);
   await session.flush();
   assert.equal(cluster.applied.length, 0);
+});
+
+test('runScript() loses no statement when the rerun of a failed batch also fails', async () => {
+  const script = 'INSERT 1; RACED 2; INSERT 3; FAIL 4; INSERT 5;';
+  assert.deepEqual((await run(script)).cluster.applied, ['INSERT 1;']);
+  const { cluster, output } = await run(script, new FakeCluster(), false);
+  assert.equal(output, '[no such thing: RACED 2;][no such thing: FAIL 4;]');
+  assert.deepEqual(cluster.applied, ['INSERT 1;', 'INSERT 3;', 'INSERT 5;']);
 });
