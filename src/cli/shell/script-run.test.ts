@@ -181,3 +181,13 @@ test('runScript() loses no statement when the rerun of a failed batch also fails
   assert.equal(output, '[no such thing: RACED 2;][no such thing: FAIL 4;]');
   assert.deepEqual(cluster.applied, ['INSERT 1;', 'INSERT 3;', 'INSERT 5;']);
 });
+
+test('with .eqp on, the query plans of a transaction are computed inside it', async () => {
+  const { cluster, session } = await run('');
+  session.is.eqp = true;
+  for (const sql of ['BEGIN;', 'CREATE;', 'INSERT;', 'EXPLAIN x;', 'COMMIT;'])
+    await session.add({ sql, line: 1 });
+  assert.deepEqual(cluster.requests, [
+    'tx EXPLAIN QUERY PLAN CREATE; CREATE; EXPLAIN QUERY PLAN INSERT; INSERT; EXPLAIN x;',
+  ]);
+});

@@ -84,9 +84,16 @@ export class Session {
     // echo or query plan.
     if (echo || eqp) await this.flush();
     if (echo) this.write(`${statement.sql}\n`);
-    if (eqp && /^(?:read|write)$/.test(roleOf(statement.sql))) {
+    if (
+      eqp &&
+      /^(?:read|write)$/.test(roleOf(statement.sql)) &&
+      !/^explain\b/i.test(statement.sql)
+    ) {
       const plan = { ...statement, sql: `EXPLAIN QUERY PLAN ${statement.sql}` };
-      await this.#runAll([{ kind: 'alone', statement: plan }]);
+      // The statement may use a table that the open transaction creates. In a transaction, the
+      // EXPLAIN is therefore sent at COMMIT, together with the other statements.
+      if (this.plan.begin === null) await this.#runAll([{ kind: 'alone', statement: plan }]);
+      else await this.#addToPlan(plan);
     }
     const wasOpen = this.plan.begin !== null;
     await this.#addToPlan(statement);
