@@ -2,7 +2,7 @@ import type { RowSet } from './cell.ts';
 import type { Shell } from './commands/command.ts';
 import { VISIBLE } from './commands/schema.ts';
 import { KEYWORDS } from './keywords.ts';
-import { nameOf } from './rows.ts';
+import { quoteIfSpecial } from './rows.ts';
 
 /** The completion candidates, and the word being completed. */
 export type Completion = [words: string[], word: string];
@@ -36,7 +36,7 @@ export async function complete(shell: Shell, line: string): Promise<Completion> 
     const own = names.rows.filter(([of]) => String(of).toLowerCase() === table.toLowerCase());
     return offer(
       word,
-      own.map(([, column]) => `${table}.${nameOf(String(column))}`),
+      own.map(([, column]) => `${table}.${quoteIfSpecial(String(column))}`),
     );
   }
   if (BEFORE_TABLE.test(before)) return offer(word, tablesOf(names));
@@ -44,12 +44,12 @@ export async function complete(shell: Shell, line: string): Promise<Completion> 
   // Offer keywords in the letter case that the user typed.
   const isLower = word !== word.toUpperCase();
   const keywords = KEYWORDS.map((keyword) => (isLower ? keyword.toLowerCase() : keyword));
-  const columns = names.rows.map(([, column]) => nameOf(String(column)));
+  const columns = names.rows.map(([, column]) => quoteIfSpecial(String(column)));
   return offer(word, [...keywords, ...tablesOf(names), ...columns]);
 }
 
 function tablesOf({ rows }: RowSet): readonly string[] {
-  return rows.map(([table]) => nameOf(String(table)));
+  return rows.map(([table]) => quoteIfSpecial(String(table)));
 }
 
 async function namesOf({ session }: Shell): Promise<RowSet> {

@@ -1,4 +1,7 @@
-/** Common SQLite keywords, for tab completion (https://sqlite.org/lang_keywords.html). */
+/**
+ * Common SQLite keywords (https://sqlite.org/lang_keywords.html), for tab completion and quoting.
+ * The list includes every keyword that must be quoted when it names a table or a column.
+ */
 export const KEYWORDS: readonly string[] = `
   ABORT ADD AFTER ALL ALTER ALWAYS ANALYZE AND AS ASC AUTOINCREMENT BEFORE BEGIN BETWEEN BY CASCADE
   CASE CAST CHECK COLLATE COLUMN COMMIT CONFLICT CONSTRAINT CREATE CROSS CURRENT_DATE CURRENT_TIME

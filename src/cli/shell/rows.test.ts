@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import type { RowMode } from '../options.ts';
 import type { RowSet } from './cell.ts';
-import { formatRows, PLAIN, type RowFormat } from './rows.ts';
+import { formatRows, nameOf, PLAIN, type RowFormat } from './rows.ts';
 
 function format(rows: RowSet, mode: RowMode, more: Partial<RowFormat> = {}): string {
   return formatRows(rows, { ...PLAIN, mode, ...more });
@@ -138,4 +138,8 @@ test('formatRows() draws a query plan as a tree, even if a row is its own parent
   const tree = 'QUERY PLAN\n|--A\n|  |--B\n|  `--C\n`--D\n';
   assert.equal(format({ columns, rows: steps }, 'table'), tree);
   assert.equal(format({ columns, rows: [[0n, 0n, 0n, 'A']] }, 'table'), 'QUERY PLAN\n`--A\n');
+});
+
+test('nameOf() quotes keywords and names with special characters', () => {
+  assert.equal(['order', 'Table', 'a"b', 'id'].map(nameOf).join(' '), '"order" "Table" "a""b" id');
 });

@@ -1,6 +1,7 @@
 import type { RowMode } from '../options.ts';
 import { type Cell, literal, plain, type RowSet, visible } from './cell.ts';
 import { formatGrid } from './grid.ts';
+import { KEYWORDS } from './keywords.ts';
 import { displayWidth, pad } from './width.ts';
 
 /** How rows are printed. */
@@ -62,8 +63,16 @@ export function formatRows(rows: RowSet, format: RowFormat): string {
   }
 }
 
-/** Formats an SQL identifier, quoting it if it contains special characters. */
+/** Formats an SQL identifier, quoting it if it is a keyword or contains special characters. */
 export function nameOf(name: string): string {
+  return KEYWORDS.includes(name.toUpperCase()) ? `"${name}"` : quoteIfSpecial(name);
+}
+
+/**
+ * Quotes an SQL identifier only if it contains special characters. Tab completion uses this,
+ * because a column such as `key` would not match the typed letters if it began with a quote.
+ */
+export function quoteIfSpecial(name: string): string {
   return /^[A-Za-z_]\w*$/.test(name) ? name : `"${name.replaceAll('"', '""')}"`;
 }
 
