@@ -44,6 +44,12 @@ test('size() reads binary and decimal units and plain bytes', () => {
   refuses(type, ['1', '2GiB'], /from 1KiB to 1GiB/);
 });
 
+test('size() reads terabytes, and enforces a maximum given in them', () => {
+  const type = size({ min: '0', max: '64TiB' });
+  assert.deepEqual([type.parse('64TiB'), type.parse('1TB')], [2 ** 46, 1e12]);
+  refuses(type, ['65537GiB'], /from 0 to 64TiB/);
+});
+
 test('count() takes whole numbers in its range only', () => {
   const type = count({ min: 1, max: 9 });
   assert.equal(type.parse('3'), 3);

@@ -32,9 +32,11 @@ const SIZE_UNITS: Readonly<Record<string, number>> = {
   KiB: 2 ** 10,
   MiB: 2 ** 20,
   GiB: 2 ** 30,
+  TiB: 2 ** 40,
   KB: 1e3,
   MB: 1e6,
   GB: 1e9,
+  TB: 1e12,
 };
 const ID = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$/;
 const HOST_NAME = /^(?=.{1,253}$)[A-Za-z0-9_]([A-Za-z0-9_.-]*[A-Za-z0-9_])?$/;
@@ -226,7 +228,7 @@ function toMs(value: string): number | null {
 }
 
 function toBytes(value: string): number | null {
-  const parts = /^(\d{1,15}(?:\.\d{1,6})?) ?(B|KiB|MiB|GiB|KB|MB|GB)?$/.exec(value);
+  const parts = /^(\d{1,15}(?:\.\d{1,6})?) ?(B|KiB|MiB|GiB|TiB|KB|MB|GB|TB)?$/.exec(value);
   if (parts === null) return null;
   return Math.round(Number(parts[1]) * (SIZE_UNITS[parts[2] ?? 'B'] ?? NaN));
 }
