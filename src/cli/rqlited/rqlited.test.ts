@@ -106,3 +106,10 @@ test('less log is kept after a checkpoint only if -raft-snap is given', () => {
   assert.equal(settings('/data').trailingBytes, 16 * 2 ** 20);
   assert.equal(settings('-raft-snap 100 /data').trailingBytes, 6400);
 });
+
+test('any host name is allowed unless QUORLITE_HTTP_ALLOW_HOST is set', (t) => {
+  assert.deepEqual(settings('/data').http?.allowHosts, ['*']);
+  process.env['QUORLITE_HTTP_ALLOW_HOST'] = 'db.example.com';
+  t.after(() => delete process.env['QUORLITE_HTTP_ALLOW_HOST']);
+  assert.deepEqual(settings('/data').http?.allowHosts, ['db.example.com']);
+});

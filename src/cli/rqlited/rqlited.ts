@@ -93,7 +93,7 @@ export function optionsOf(flags: Flags, data: string): ServeOptions {
   const isFounder = join.length < bootstrapExpect || join.includes(peerAdvertise ?? peer);
   return {
     ...options,
-    httpAllowHost: ['*'],
+    httpAllowHost: options.httpAllowHost.length > 0 ? options.httpAllowHost : ['*'],
     bootstrapExpect: isFounder || join.length === 0 ? bootstrapExpect : 0,
     heartbeat: Math.min(heartbeat, electionTimeout / 4),
   };
