@@ -5,11 +5,18 @@ import path from 'node:path';
 import { test } from 'node:test';
 
 import { silentLogger } from '../../base/logger.ts';
-import type { NodeSettings } from '../../library/start-node.ts';
+import type { NodeSettings, StartedNode } from '../../library/start-node.ts';
 import { parseArguments } from './arguments.ts';
 import { isSwitch } from './flags.ts';
 import { takePeers } from './peers.ts';
-import { exposuresOf, optionsOf, rqlited, settingsFrom } from './rqlited.ts';
+import {
+  configure,
+  databaseFlagsOf,
+  exposuresOf,
+  optionsOf,
+  rqlited,
+  settingsFrom,
+} from './rqlited.ts';
 
 function settings(line: string): NodeSettings {
   const { flags, rest } = parseArguments(line.split(' '), isSwitch);
@@ -112,4 +119,29 @@ test('any host name is allowed unless QUORLITE_HTTP_ALLOW_HOST is set', (t) => {
   process.env['QUORLITE_HTTP_ALLOW_HOST'] = 'db.example.com';
   t.after(() => delete process.env['QUORLITE_HTTP_ALLOW_HOST']);
   assert.deepEqual(settings('/data').http?.allowHosts, ['db.example.com']);
+});
+
+test('databaseFlagsOf() rejects invalid values', () => {
+  for (const [name, value] of [
+    ['auto-vacuum-int', 'often'],
+    ['auto-optimize-int', '1ms'],
+    ['fk', 'maybe'],
+  ] as const) {
+    const message = new RegExp(`^Cannot use -${name} ${value}: `);
+    assert.throws(() => databaseFlagsOf(new Map([[name, value]])), { message });
+  }
+});
+
+test('configure() enables foreign keys first, and retries after a failure', async () => {
+  const steps: string[] = [];
+  const step = (name: string) => (): Promise<void> =>
+    steps.push(name) === 1 ? Promise.reject(new Error('timed out')) : Promise.resolve();
+  const node = {
+    entered: Promise.resolve(),
+    database: { caughtUp: step('wait'), execute: step('foreign keys') },
+    databases: { configure: step('intervals') },
+  } as unknown as StartedNode;
+  const flags = databaseFlagsOf(parseArguments(['-fk', '-auto-vacuum-int=1h'], isSwitch).flags);
+  await configure(node, flags, { logger: silentLogger, pause: () => Promise.resolve() });
+  assert.deepEqual(steps, ['wait', 'wait', 'foreign keys', 'intervals']);
 });

@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 
 import { isLoopback } from '../../base/address.ts';
 import { unlessOutside } from '../../base/chain-policy.ts';
@@ -10,7 +11,7 @@ import { checkSettings, type OptionNames, provesNodes } from '../../library/chec
 import type { NodeSettings, StartedNode } from '../../library/start-node.ts';
 import { createLogger } from '../logger.ts';
 import { resolveOptions } from '../options/table.ts';
-import { ValueError } from '../options/value.ts';
+import { durationText, ValueError } from '../options/value.ts';
 import { type ServeOptions, serveOptions } from '../serve/options.ts';
 import { runNode, settingsOf } from '../serve/serve.ts';
 import { parseArguments } from './arguments.ts';
@@ -30,6 +31,10 @@ const SNAPSHOT = { intervalMs: 10_000, entries: 8192 };
 
 /** Timeout for each step of applying flags such as `-fk` to the database at startup. */
 const SETTING_MS = 30_000;
+/** The delay before flags such as `-fk` are applied again after a failure. */
+const RETRY_MS = 1000;
+/** The vacuum and optimize intervals that a database accepts: one second to 1000 days. */
+const INTERVAL_MS = { min: 1000, max: 1000 * 86_400_000 };
 
 const NAMES: OptionNames = {
   httpAdvertise: '-http-adv-addr',
@@ -45,6 +50,13 @@ const NAMES: OptionNames = {
 
 type Flags = ReadonlyMap<string, string>;
 
+/** The flags that are per node in rqlite but are database settings in quorlite. */
+export interface DatabaseFlags {
+  readonly foreignKeys: boolean;
+  /** The vacuum and optimize intervals that were given, keyed by the name of the setting. */
+  readonly intervalsMs: Readonly<Record<string, number>>;
+}
+
 /** `quorlite rqlited`: runs a node with the flags of rqlited. Resolves with the exit code. */
 export async function rqlited(given: readonly string[]): Promise<number> {
   const { flags, rest } = parseArguments(given, isSwitch);
@@ -58,16 +70,15 @@ export async function rqlited(given: readonly string[]): Promise<number> {
   }
   const data = path.resolve(directory);
   const options = optionsOf(flags, data);
+  const databaseFlags = databaseFlagsOf(flags);
   const logger = createLogger({ level: options.logLevel, format: options.logFormat });
   const known = await takePeers(data, { id: flags.get('node-id') ?? null, logger });
   const join = known.length === 0 ? options.join : known;
   const settings = settingsFrom(flags, { ...options, join }, logger);
   for (const line of exposuresOf(settings)) console.error(line);
-  return await runNode(settings, (node) => {
-    void configure(node, flags).catch((error: unknown) => {
-      logger.error?.('Cannot change the settings of the database', { reason: messageOf(error) });
-    });
-  });
+  // The timer is unreferenced so that retries do not keep the process alive after the node stops.
+  const pause = (): Promise<void> => setTimeout(RETRY_MS, undefined, { ref: false });
+  return await runNode(settings, (node) => void configure(node, databaseFlags, { logger, pause }));
 }
 
 /**
@@ -138,27 +149,58 @@ export function settingsFrom(flags: Flags, options: ServeOptions, logger: Logger
   return complete;
 }
 
-/** Applies the flags that are per node in rqlite but are database settings in quorlite. */
-async function configure(
-  { databases, database, entered }: StartedNode,
-  flags: Flags,
-): Promise<void> {
-  const change: Record<string, number> = {};
+/**
+ * Parses the flags that change settings of the main database.
+ *
+ * @throws {QuorliteError} `configuration`, naming the invalid flag
+ */
+export function databaseFlagsOf(flags: Flags): DatabaseFlags {
+  const intervalsMs: Record<string, number> = {};
   for (const [name, setting] of [
     ['auto-vacuum-int', 'vacuumIntervalMs'],
     ['auto-optimize-int', 'optimizeIntervalMs'],
   ] as const) {
-    const value = flags.get(name);
-    if (value !== undefined) change[setting] = read(name, value, milliseconds);
+    const value = flags.get(name) ?? '';
+    if (value === '') continue;
+    const ms = Math.ceil(read(name, value, milliseconds));
+    const { min, max } = INTERVAL_MS;
+    if (ms !== 0 && (ms < min || ms > max)) {
+      const range = `${durationText(min)} to ${durationText(max)}`;
+      throw wrong(`-${name} ${value}: it must be 0 or from ${range}`);
+    }
+    intervalsMs[setting] = ms;
   }
-  const foreignKeys = read('fk', flags.get('fk') ?? 'false', truth) === 'true';
-  if (Object.keys(change).length === 0 && !foreignKeys) return;
+  return { foreignKeys: read('fk', flags.get('fk') ?? 'false', truth) === 'true', intervalsMs };
+}
+
+/**
+ * Applies flags such as `-fk` to the main database. After a failure, it waits for `pause` and tries
+ * again, because the cluster may have no leader for a long time. Never rejects.
+ */
+export async function configure(
+  { databases, database, entered }: StartedNode,
+  { foreignKeys, intervalsMs }: DatabaseFlags,
+  { logger, pause }: { readonly logger: Logger; readonly pause: () => Promise<void> },
+): Promise<void> {
+  const hasIntervals = Object.keys(intervalsMs).length > 0;
+  if (!hasIntervals && !foreignKeys) return;
   await entered;
-  await database.caughtUp(SETTING_MS).catch(unlessOutside);
-  if (Object.keys(change).length > 0) await databases.configure('main', change, SETTING_MS);
-  if (!foreignKeys) return;
-  const work = workOf([['PRAGMA foreign_keys = ON']], false);
-  await database.execute({ work, timeoutMs: SETTING_MS, forward: true });
+  for (;;) {
+    try {
+      await database.caughtUp(SETTING_MS).catch(unlessOutside);
+      if (foreignKeys) {
+        const work = workOf([['PRAGMA foreign_keys = ON']], false);
+        await database.execute({ work, timeoutMs: SETTING_MS, forward: true });
+      }
+      if (hasIntervals) await databases.configure('main', intervalsMs, SETTING_MS);
+      return;
+    } catch (error) {
+      if (error instanceof QuorliteError && error.code === 'stopping') return;
+      const reason = messageOf(error);
+      logger.warn?.('Cannot change the settings of the database. Trying again', { reason });
+    }
+    await pause();
+  }
 }
 
 /** Returns a warning for each address that allows unauthenticated access. */
