@@ -98,9 +98,9 @@ export class BackupSchedule {
 
   /** Makes backups until `signal` is aborted. Never rejects. */
   async run(signal: AbortSignal): Promise<void> {
-    const { plan, databases, self, file, logger } = this.#options;
+    const { plan, databases, self, logger } = this.#options;
     const checkIntervalMs = Math.min(CHECK_INTERVAL_MS, plan.intervalMs);
-    await rm(file, { force: true });
+    await this.#removeFile();
     while (!signal.aborted) {
       if (databases.main.leader()?.id === self) {
         try {
@@ -135,7 +135,7 @@ export class BackupSchedule {
   }
 
   async #try(name: string, job: Job, signal: AbortSignal): Promise<void> {
-    const { plan, logger, file } = this.#options;
+    const { plan, logger } = this.#options;
     let pauseMs = plan.intervalMs;
     try {
       await this.#update(name, job, signal);
@@ -149,9 +149,16 @@ export class BackupSchedule {
         logger.warn?.('Cannot store a backup', { database: name, reason: job.error });
       }
     } finally {
-      await rm(file, { force: true });
+      await this.#removeFile();
     }
     job.dueAt = performance.now() + pauseMs;
+  }
+
+  async #removeFile(): Promise<void> {
+    const { file, logger } = this.#options;
+    await rm(file, { force: true }).catch((error: unknown) => {
+      logger.warn?.('Cannot remove the temporary backup file', { reason: messageOf(error) });
+    });
   }
 
   /** Backs up one database, unless the newest stored backup already contains its last change. */
