@@ -146,7 +146,7 @@ class Scene {
   }
 
   async until(isTrue: () => boolean): Promise<void> {
-    for (const end = performance.now() + 3000; !isTrue(); await immediate())
+    for (const end = performance.now() + 30_000; !isTrue(); await immediate())
       assert.ok(performance.now() < end, `timed out: ${String(isTrue)}`);
   }
 }

@@ -17,6 +17,7 @@ import {
   startCoordinator,
   startNode,
 } from '../../src/craq/index.ts';
+import { ATTEMPT_MS } from '../../src/craq/node/protocol.ts';
 import { until } from '../cluster/nodes.ts';
 import { shown, testOperations } from './operations.ts';
 
@@ -138,8 +139,12 @@ test('without a majority of coordinators, only reads that allow stale data succe
   await kv(5).increment('votes');
   assert.equal(shown(await kv(1).read('votes')), '3:3');
   await running.get(5)?.close();
+  // Wait until the node itself refuses a read. A client timeout could just mean a slow machine.
+  const probe = new CraqClient({ node: address(1), timeoutMs: ATTEMPT_MS + 1000 });
+  await until('the lease to end', async () =>
+    /cannot reach the coordinator/.exec(await probe.read('votes').then(() => '', String)),
+  ).finally(() => probe.close());
   const client = new CraqClient({ node: address(1), timeoutMs: 200 });
-  await until('the lease to end', () => client.read('votes').then(() => null, String));
   await assert.rejects(client.read('votes', { maxStalenessMs: 100 }), { code: 'unavailable' });
   client.close();
   for (const how of [{ eventual: true }, { maxStalenessMs: 60_000 }]) {

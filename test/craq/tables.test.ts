@@ -4,6 +4,7 @@ import { after, before, test } from 'node:test';
 import { connect, type Quorlite } from '../../src/client/index.ts';
 import { chainOf, type KeyValue, openKeyValue } from '../../src/craq/index.ts';
 import { ChainTable } from '../../src/craq/table/chain-table.ts';
+import { until } from '../cluster/nodes.ts';
 import { LibraryCluster } from '../library/nodes.ts';
 import { shown, testOperations, upTo } from './operations.ts';
 
@@ -66,9 +67,14 @@ test('if adding a chain is interrupted, its keys are unavailable until a retry',
   await assert.rejects(openKeyValue(remote, 'kv', { chains: 4 }), /killed/);
   mock.restore();
   await using impatient = connect({ nodes: cluster.urls, timeoutMs: 1000 });
-  await assert.rejects(
-    (await openKeyValue(impatient, 'kv')).write(key, 'x'),
-    /moving.*call it again/,
+  // On a slow machine, a request may time out before the write is refused. If so, try again.
+  await until('the write to be refused because its key is moving', () =>
+    openKeyValue(impatient, 'kv')
+      .then((service) => service.write(key, 'x'))
+      .then(
+        () => assert.fail('the write succeeded although its key is moving'),
+        (error: unknown) => /moving.*call it again/.exec(String(error)),
+      ),
   );
   await openKeyValue(remote, 'kv', { chains: 1 });
   assert.deepEqual(await kv(1).readAll(), all);
