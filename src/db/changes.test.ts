@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { NO_BYTES } from '../base/bytes.ts';
+import { QuorliteError } from '../base/errors.ts';
 import { packBody } from '../machine/entry.ts';
 import { Changes, type ChangesOptions } from './changes.ts';
+import type { Answer } from './questions.ts';
 
 test('read() limits a batch of changes by its decompressed size', async () => {
   const body = packBody(new Uint8Array(3_000_000));
@@ -17,4 +20,26 @@ test('read() limits a batch of changes by its decompressed size', async () => {
   assert.deepEqual([first.records.length, first.through], [2, 2]);
   const rest = await changes.read({ after: 2, timeoutMs: 0 });
   assert.deepEqual([rest.records.length, rest.through], [1, 9]);
+});
+
+test('read() says if a node that may have the changes did not answer', async () => {
+  const read = (answer: Answer, role = 'voter') =>
+    new Changes({
+      replica: { leadership: {}, core: { config: { members: [{ id: 'b', role }] } } },
+      kept: { after: 5, read: () => null },
+      self: () => 'a',
+      questions: {
+        handle: () => {},
+        ask: (_: unknown, done: (given: Answer) => void) => done(answer),
+      },
+      clock: { now: () => 0 },
+    } as unknown as ChangesOptions).read({ after: 2, timeoutMs: 0 });
+  const lost = { kind: 'lost', reason: '' } as const;
+  const cause = new QuorliteError('unavailable', 'node b did not answer');
+  await assert.rejects(read(lost), { code: 'not-kept', message: /b did not answer/, cause });
+  await assert.rejects(read(lost, 'witness'), /not kept any more/);
+  await assert.rejects(
+    read({ kind: 'answered', error: 'not-kept: no', body: NO_BYTES }),
+    /not kept any more/,
+  );
 });

@@ -112,7 +112,10 @@ export class Changes {
     const own = this.#options.kept?.after ?? Infinity;
     if (own === 0) return 0;
     const others = await Promise.all(this.#others.map((id) => this.#ask(id, OLDEST)));
-    const oldest = Math.min(own, ...others.flatMap((part) => part?.through ?? []));
+    const oldest = Math.min(
+      own,
+      ...others.flatMap((part) => (typeof part === 'string' ? [] : part.through)),
+    );
     return Number.isFinite(oldest) ? oldest : 0;
   }
 
@@ -145,33 +148,38 @@ export class Changes {
 
   /** Asks the other nodes, one at a time, for the changes after `index`. */
   async #askOthers(index: Index): Promise<HistoryPart> {
+    const silent: NodeId[] = [];
     for (const to of this.#others) {
       const part = await this.#ask(to, index);
-      if (part !== null) return part;
+      if (typeof part !== 'string') return part;
+      if (part === 'no-answer') silent.push(to);
     }
+    if (silent.length > 0) throw notReachable(index, silent);
     const oldest = this.#options.kept?.after ?? null;
     const reason = oldest === null ? '' : `; the history starts after entry ${oldest}`;
     throw notKept(`the changes after entry ${index} are not kept any more${reason}`);
   }
 
-  /** The other members, with the leader first. */
+  /** The other members that store data, with the leader first. */
   get #others(): readonly NodeId[] {
     const { replica, self } = this.#options;
     const { leader } = replica.leadership;
     return replica.core.config.members
+      .filter(({ role }) => role !== 'witness')
       .map(({ id }) => id)
       .filter((id) => id !== self())
       .sort((a, b) => Number(b === leader) - Number(a === leader));
   }
 
-  /** Requests changes from one node. Returns null if it lacks them or does not respond. */
-  #ask(to: NodeId, index: Index): Promise<HistoryPart | null> {
+  /** Requests changes from one node. Returns the changes, or the reason why there are none. */
+  #ask(to: NodeId, index: Index): Promise<HistoryPart | 'not-kept' | 'no-answer'> {
     const body = new ByteWriter(8).varint(index + 1).copy();
     return new Promise((resolve) => {
       const question = { to, topic: TOPIC.changes, body, timeoutMs: ASK_MS };
       this.#options.questions.ask(question, (answer) => {
-        const isGiven = answer.kind === 'answered' && answer.error === null;
-        resolve(isGiven ? decodePart(answer.body) : null);
+        if (answer.kind !== 'answered') resolve('no-answer');
+        else if (answer.error === null) resolve(decodePart(answer.body) ?? 'no-answer');
+        else resolve(answer.error.startsWith('not-kept') ? 'not-kept' : 'no-answer');
       });
     });
   }
@@ -188,6 +196,19 @@ export class Changes {
       answer('not-kept: This node does not have the requested changes', NO_BYTES);
     else answer(null, encodePart(part));
   }
+}
+
+/** Whether a `not-kept` error may be temporary, because a node did not answer. */
+export function mayBeKeptElsewhere({ cause }: QuorliteError): boolean {
+  return cause instanceof QuorliteError && cause.code === 'unavailable';
+}
+
+function notReachable(index: Index, silent: readonly NodeId[]): QuorliteError {
+  const nodes = `${silent.length === 1 ? 'node' : 'nodes'} ${silent.join(', ')}`;
+  const cause = new QuorliteError('unavailable', `${nodes} did not answer`);
+  const text = `Cannot read the changes after entry ${index}: no reachable node has them`;
+  const remedy = 'Try again later, or start from a backup and continue after its log index';
+  return new QuorliteError('not-kept', `${text}, and ${cause.message}. ${remedy}`, { cause });
 }
 
 function notKept(reason: string): QuorliteError {

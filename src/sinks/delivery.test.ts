@@ -3,6 +3,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 
+import { QuorliteError } from '../base/errors.ts';
 import { splitChanges } from '../changes/records.suite.ts';
 import { ChangesWriter } from '../changes/writer.ts';
 import { DEFAULT_SINK } from '../command/sink-settings.ts';
@@ -51,4 +52,26 @@ test('run() ends a batch after 4 MiB of changes', async () => {
   });
   await delivery.run(end.signal);
   assert.equal(delivery.status.index, 4);
+});
+
+test('run() waits a minute for an unreachable node before it skips changes', async (t) => {
+  let nowMs = 0;
+  t.mock.method(performance, 'now', () => nowMs);
+  const end = new AbortController();
+  const sink = { ...DEFAULT_SINK, url: 'stdout:', position: '7', retryMs: 0 };
+  const cause = new QuorliteError('unavailable', 'node b did not answer');
+  const asked: (number | null)[] = [];
+  await new Delivery({
+    changes: ({ after }) => {
+      asked.push(after);
+      nowMs += 40_000;
+      if (after === 0) end.abort();
+      return Promise.reject(new QuorliteError('not-kept', 'missing', { cause }));
+    },
+    sink,
+    source: { database: 'main', node: 'a', sink },
+    place: { database: 'main', directory: '' },
+    save: () => Promise.resolve(),
+  }).run(end.signal);
+  assert.deepEqual(asked, [7, 7, 7, 0]);
 });

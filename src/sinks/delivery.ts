@@ -10,6 +10,7 @@ import {
   wantsTables,
 } from '../changes/transactions.ts';
 import type { SinkSettings } from '../command/sink-settings.ts';
+import { mayBeKeptElsewhere } from '../db/changes.ts';
 import type { Database } from '../db/database.ts';
 import { type Encoded, ENVELOPES, type EntryChanges, type Source } from './envelopes.ts';
 import { openTarget, type Place, type Target } from './target.ts';
@@ -34,6 +35,12 @@ const SAVE_IDLE_MS = 60_000;
  * whole batch is held in memory and encoded as one string.
  */
 const BATCH_BYTES = 4_194_304;
+
+/**
+ * How long a sink waits for an unreachable node that may have its next changes, before it skips
+ * them. This is long enough for the node to restart.
+ */
+const UNREACHABLE_MS = 60_000;
 
 /** The start position that makes a sink receive all changes that are still stored. */
 const ALL = { index: 1, count: 0 } as const;
@@ -78,6 +85,8 @@ export class Delivery {
   #position: { readonly index: number; readonly count: number };
   #saved: string;
   #savedMs = -SAVE_IDLE_MS;
+  /** When the sink stops waiting for an unreachable node, or null if it is not waiting. */
+  #skipAtMs: number | null = null;
   readonly #counts = { sent: 0, failures: 0, error: '', lost: 0 };
 
   constructor(options: DeliveryOptions) {
@@ -105,6 +114,7 @@ export class Delivery {
     while (!signal.aborted) {
       try {
         const batch = await this.#collect(signal);
+        this.#skipAtMs = null;
         while (batch.encoded !== null && !signal.aborted) {
           const { sink, place } = this.#options;
           try {
@@ -183,11 +193,18 @@ export class Delivery {
   /** Handles a failure to read the changes or to save the sink's position. */
   async #onDatabaseError(error: unknown, signal: AbortSignal): Promise<void> {
     const isGone = error instanceof QuorliteError && error.code === 'not-kept';
-    if (isGone && this.#position.index > ALL.index) {
+    if (isGone && this.#position.index > ALL.index && !this.#waitsForNode(error)) {
       // The history no longer has the next changes. Continue with the oldest one that it has.
       this.#counts.lost++;
       this.#position = ALL;
     } else await this.#pause(error, signal);
+  }
+
+  /** Whether to try again after a `not-kept` error. The first such error starts the wait. */
+  #waitsForNode(error: QuorliteError): boolean {
+    if (!mayBeKeptElsewhere(error)) return false;
+    this.#skipAtMs ??= performance.now() + UNREACHABLE_MS;
+    return performance.now() < this.#skipAtMs;
   }
 
   async #pause(error: unknown, signal: AbortSignal): Promise<void> {
