@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { QuorliteError } from '../../base/errors.ts';
 import { runPipeline } from './routes.ts';
 import { StoredTexts } from './stored-texts.ts';
-import type { Stream } from './stream.ts';
+import { Stream, type StreamOptions } from './stream.ts';
 
 test('runPipeline() refuses further requests once its results are too large', async (t) => {
   const json = new Uint8Array(2 ** 20);
@@ -15,4 +16,26 @@ test('runPipeline() refuses further requests once its results are too large', as
   const response = await runPipeline({ stream, texts: new StoredTexts() }, { requests });
   assert.deepEqual([run.mock.callCount(), close.mock.callCount()], [128, 1]);
   assert.match(String(response.at(-3)), /RESPONSE_TOO_LARGE/);
+});
+
+test('runPipeline() does not fail as a whole after one of its writes was executed', async () => {
+  const run = (successes: number) => {
+    let count = 0;
+    const execute = () =>
+      count++ < successes
+        ? Promise.resolve({ body: new Uint8Array(), transaction: null })
+        : Promise.reject(new QuorliteError('no-leader', 'leader not found'));
+    const stream = new Stream({
+      database: { onlyReads: () => false, execute },
+      access: () => ({ permits: () => true, rightsOn: () => undefined }),
+      inFlight: { run: (call: () => unknown) => call() },
+      transaction: null,
+      key: null,
+      read: {},
+    } as unknown as StreamOptions);
+    const write = { type: 'sequence', sql: 'INSERT INTO t VALUES (1)' };
+    return runPipeline({ stream, texts: new StoredTexts() }, { requests: [write, write, write] });
+  };
+  await assert.rejects(run(0), { code: 'no-leader' });
+  assert.match((await run(1)).join(''), /"baton":null.*"ok".*NO_LEADER.*STREAM_CLOSED/);
 });

@@ -9,7 +9,15 @@ import { refuse } from '../http/error.ts';
 import { bodyOf, type Handler, type Route } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
 import type { InFlight } from '../in-flight.ts';
-import { answer, type Context, entriesOf, errorJson, failed, type Json } from './answer.ts';
+import {
+  type Answer,
+  answer,
+  type Context,
+  entriesOf,
+  errorJson,
+  failed,
+  type Json,
+} from './answer.ts';
 import { readBatch } from './batch.ts';
 import { batonOf, readBaton } from './baton.ts';
 import { HranaError } from './error.ts';
@@ -126,12 +134,25 @@ export async function runPipeline(context: Context, body: JsonObject): Promise<J
     if (isRefused) context.stream.close();
     const { isError, json } = isRefused
       ? RESULTS_TOO_LARGE
-      : await answer(context, request, mayStayOpen);
+      : await answer(context, request, mayStayOpen).catch((cause: unknown) =>
+          failRequest(context.stream, cause),
+        );
     for (const chunk of json) bytes += chunk.length;
     const head = isError ? '{"type":"error","error":' : '{"type":"ok","response":';
     results.push([at === 0 ? head : `,${head}`, ...json, '}']);
   }
   return [`{${headOf(context)},"results":[`, ...results.flat(), ']}'];
+}
+
+/**
+ * Handles a pipeline request that the database rejected. If no write came before it, this throws,
+ * and the whole pipeline gets an HTTP error. After a write it returns an error for this request
+ * only, because a client may retry after an HTTP error and would then repeat the write.
+ */
+function failRequest(stream: Stream, cause: unknown): Answer {
+  if (!(cause instanceof QuorliteError) || !stream.mayHaveWritten) throw cause;
+  stream.close();
+  return failed(libsqlCodeOf(cause), cause);
 }
 
 /** `POST /v3/cursor`: runs a batch and returns its results as one JSON entry per line. */

@@ -75,6 +75,7 @@ export class Stream {
   readonly #options: StreamOptions;
   #transaction: OpenTransaction | null;
   #isClosed = false;
+  #mayHaveWritten = false;
   /** Zero-based number of the current request. */
   #number = -1;
   #seen: Pick<Reply, 'index' | 'servedBy'> = { index: 0, servedBy: '' };
@@ -92,6 +93,11 @@ export class Stream {
   /** The log index of the last reply, and the node that served it. */
   get seen(): Pick<Reply, 'index' | 'servedBy'> {
     return this.#seen;
+  }
+
+  /** Whether the database has executed a batch of this stream that may have changed data. */
+  get mayHaveWritten(): boolean {
+    return this.#mayHaveWritten;
   }
 
   /** Whether the stream has been closed. */
@@ -189,6 +195,7 @@ export class Stream {
       acknowledge: read.acknowledge,
       reader: read.reader,
     });
+    this.#mayHaveWritten = true;
     this.#keep(reply, false);
     return reply;
   }
