@@ -39,3 +39,14 @@ test('runPipeline() does not fail as a whole after one of its writes was execute
   await assert.rejects(run(0), { code: 'no-leader' });
   assert.match((await run(1)).join(''), /"baton":null.*"ok".*NO_LEADER.*STREAM_CLOSED/);
 });
+
+test('runPipeline() yields to the event loop during a long pipeline', async (t) => {
+  let nowMs = 0;
+  t.mock.method(performance, 'now', () => (nowMs += 100));
+  const other = t.mock.fn();
+  setImmediate(other);
+  const stream = { run: () => {}, transaction: null } as unknown as Stream;
+  const request = { type: 'execute', stmt: { sql: 'SELECT 1; SELECT 2' } };
+  await runPipeline({ stream, texts: new StoredTexts() }, { requests: [request, request] });
+  assert.equal(other.mock.callCount(), 1);
+});

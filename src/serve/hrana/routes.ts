@@ -3,6 +3,8 @@
  * https://github.com/tursodatabase/libsql/blob/main/docs/HRANA_3_SPEC.md
  */
 
+import { setImmediate as nextTurn } from 'node:timers/promises';
+
 import { type ErrorCode, libsqlCodeOf, messageOf, QuorliteError } from '../../base/errors.ts';
 import { WaitingReader } from '../../base/reader.ts';
 import { refuse } from '../http/error.ts';
@@ -37,6 +39,12 @@ const contentType = 'application/json';
 
 /** A pipeline keeps all its results in memory, so it stops once they exceed this size. */
 const RESULTS_BYTES_MAX = 134_217_728;
+
+/**
+ * A pipeline yields to the event loop at this interval. Its requests may never wait for I/O, and
+ * each can refer to a long stored SQL text that has to be parsed.
+ */
+const YIELD_MS = 10;
 
 const RESULTS_TOO_LARGE = failed(
   'RESPONSE_TOO_LARGE',
@@ -127,7 +135,12 @@ export async function runPipeline(context: Context, body: JsonObject): Promise<J
   const requests = arrayOf(body['requests'], 'requests').map((each) => objectOf(each, 'a request'));
   const results: Json[] = [];
   let bytes = 0;
+  let yieldAtMs = performance.now() + YIELD_MS;
   for (const [at, request] of requests.entries()) {
+    if (performance.now() >= yieldAtMs) {
+      await nextTurn();
+      yieldAtMs = performance.now() + YIELD_MS;
+    }
     const mayStayOpen = requests[at + 1]?.['type'] !== 'close';
     const isRefused = bytes > RESULTS_BYTES_MAX && request['type'] !== 'close';
     // Close the stream, so that a transaction cannot be committed without the refused statements.
