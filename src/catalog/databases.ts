@@ -23,7 +23,7 @@ import { Departures, STAYING_FOUNDERS } from './departures.ts';
 import { type Followed, FollowedDatabases } from './followed.ts';
 import { dropDatabase, makeDatabase, type MakingParts, type Source } from './making.ts';
 import { checkName, MAIN, unknownDatabase } from './names.ts';
-import { CatalogTable, FORKED_SETTINGS } from './records.ts';
+import { CatalogTable, type Changed, FORKED_SETTINGS, settingsOf } from './records.ts';
 import { Upkeep } from './upkeep.ts';
 import { CatalogUsers } from './users.ts';
 
@@ -177,13 +177,13 @@ export class NodeDatabases implements Databases {
     checkName(name);
     const { node, table } = this.#entered;
     const sql = `INSERT INTO databases(name, founders, settings)
-                 SELECT ?2, ${STAYING_FOUNDERS}, json_patch(${FORKED_SETTINGS}, ?4)`;
+                 SELECT ?2, ${STAYING_FOUNDERS}, json_patch(${FORKED_SETTINGS}, ?4)
+                 RETURNING id, settings`;
     // A chain starts with an empty member list. The chain coordinator chooses its members later.
     const founders = JSON.stringify(settings.protocol === 'chain' ? [] : node.founders);
     const values = [like === null ? null : BigInt(like), name, founders, JSON.stringify(settings)];
-    await table.change([[sql, ...values]], timeoutMs);
-    await this.#catchUp(timeoutMs);
-    return this.#describe(name);
+    const changed = await table.change([[sql, ...values]], timeoutMs);
+    return this.#describeChanged(name, changed, timeoutMs);
   }
 
   async configure(name: string, change: unknown, timeoutMs: number): Promise<DatabaseInfo> {
@@ -203,12 +203,33 @@ export class NodeDatabases implements Databases {
     const settings = JSON.stringify(others);
     // If another database is being prepared to replace this one, update its settings too.
     const sql = `UPDATE databases SET settings = json_patch(settings, ?1)
-                 WHERE id = ?2 OR replaces = ?2`;
+                 WHERE id = ?2 OR replaces = ?2 RETURNING id, settings`;
     const changed = await this.#entered.table.change([[sql, settings, BigInt(id)]], timeoutMs);
     if (changed.rowsAffected === 0)
       throw new QuorliteError('moved', 'the database was replaced: try again');
-    await this.#catchUp(timeoutMs);
-    return this.#describe(name);
+    return this.#describeChanged(name, changed, timeoutMs);
+  }
+
+  /**
+   * Describes a database after a catalog change that returned its id and settings. The change is
+   * committed, so this succeeds even if the local catalog cannot catch up.
+   */
+  async #describeChanged(
+    name: string,
+    { values }: Changed,
+    timeoutMs: number,
+  ): Promise<DatabaseInfo> {
+    try {
+      await this.#catchUp(timeoutMs);
+      return this.#describe(name);
+    } catch (error) {
+      this.#logger.warn?.('Cannot read the catalog after changing it', {
+        reason: messageOf(error),
+      });
+      const [id, json] = values;
+      const settings = settingsOf(JSON.parse(String(json)) as Partial<DatabaseSettings>);
+      return { name, id: Number(id), settings };
+    }
   }
 
   async rename(name: string, to: string, timeoutMs: number): Promise<void> {

@@ -45,6 +45,8 @@ export interface Records {
 export interface Changed {
   readonly rowsAffected: number;
   readonly lastInsertRowid: number;
+  /** The values of the rows that the statement returned, flattened in row order. */
+  readonly values: readonly unknown[];
 }
 
 /** The catalog record of `main`, which is the only database of a new cluster. */
@@ -199,6 +201,7 @@ export class CatalogTable {
     return {
       rowsAffected: result.rowsAffected,
       lastInsertRowid: Number(result.lastInsertRowid),
+      values: result.values,
     };
   }
 }
@@ -234,7 +237,7 @@ function recordsOf(values: readonly unknown[]): Records {
 }
 
 /** Fills in the defaults, and enables change recording if the database has sinks. */
-function settingsOf(given: Partial<DatabaseSettings>): DatabaseSettings {
+export function settingsOf(given: Partial<DatabaseSettings>): DatabaseSettings {
   const settings = { ...DEFAULT_SETTINGS, ...given };
   const changes = settings.changes || Object.keys(settings.sinks).length > 0;
   return { ...settings, changes };

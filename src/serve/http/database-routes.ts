@@ -23,12 +23,13 @@ export function databaseRoutes(
       answers.json(response, await databases.create(name, timeoutMs), pretty);
       return;
     }
-    // With a body, PUT creates the database if necessary and then applies the settings.
+    // With a body, PUT creates the database with these settings, or configures an existing one.
     const settings = checkSettings(parseObject(body));
-    await databases.create(name, timeoutMs, settings).catch((cause: unknown) => {
+    const info = await databases.create(name, timeoutMs, settings).catch((cause: unknown) => {
       if (!(cause instanceof QuorliteError) || cause.code !== 'name-taken') throw cause;
+      return databases.configure(name, settings, timeoutMs);
     });
-    answers.json(response, await databases.configure(name, settings, timeoutMs), pretty);
+    answers.json(response, info, pretty);
   };
   const drop: Handler = async (exchange) => {
     await databases.drop(nameIn(exchange), exchange.parameters.timeoutMs);

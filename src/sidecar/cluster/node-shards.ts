@@ -30,10 +30,11 @@ export function shardNames(databases: Databases): readonly string[] {
 export async function createShards(databases: Databases, count: number): Promise<void> {
   if (shardNames(databases).length < count) await databases.list(STEP_MS);
   for (let shard = shardNames(databases).length; shard < count; shard++) {
-    await databases.create(shardName(shard), STEP_MS).catch(async (error: unknown) => {
+    await databases.create(shardName(shard), STEP_MS).catch((error: unknown) => {
       if (!(error instanceof QuorliteError && error.code === 'name-taken')) throw error;
-      await databases.list(STEP_MS);
     });
+    // Wait until the local catalog has the shard, whichever node created it.
+    await databases.list(STEP_MS);
   }
 }
 

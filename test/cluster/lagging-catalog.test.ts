@@ -1,0 +1,68 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { Users } from '../../src/access/users.ts';
+import { QuorliteError } from '../../src/base/errors.ts';
+import { silentLogger } from '../../src/base/logger.ts';
+import { Sfc32 } from '../../src/base/prng.ts';
+import { NodeDatabases } from '../../src/catalog/databases.ts';
+import { Departures } from '../../src/catalog/departures.ts';
+import { FollowedDatabases } from '../../src/catalog/followed.ts';
+import { ONLY } from '../../src/catalog/records.ts';
+import type { Work } from '../../src/command/command.ts';
+import type { DatabaseNode } from '../../src/db/open.ts';
+import type { ReplicatedDatabase } from '../../src/db/replicated-database.ts';
+import { openEmpty } from '../../src/engine/database.suite.ts';
+import { Runner } from '../../src/execute/runner.ts';
+import { DEFAULT_LIMITS } from '../../src/execute/work.ts';
+import { ManualClock } from '../../src/replica/clock.suite.ts';
+
+test('create() and configure() succeed once committed, even if the catalog lags', async (t) => {
+  const runner = new Runner(openEmpty());
+  const run = (work: Work, mode: 'read' | 'write') =>
+    Promise.resolve({ body: runner.run({ ...work, mode }, DEFAULT_LIMITS).results.slice() });
+  let isBehind = false;
+  const catalog = {
+    status: () => ({ appliedIndex: 1 }),
+    whenNewer: () => {},
+    caughtUp: () =>
+      isBehind ? Promise.reject(new QuorliteError('timeout', 'no leader')) : Promise.resolve(),
+    query: ({ work }: { work: Work }) => run(work, 'read'),
+    execute: ({ work }: { work: Work }) => {
+      isBehind = true;
+      return run(work, 'write');
+    },
+  } as unknown as ReplicatedDatabase;
+  const { promise: loaded, resolve } = Promise.withResolvers<unknown>();
+  const node = {
+    isWitness: true,
+    members: [],
+    founders: [],
+    had: () => true,
+    keepMembersUntil: () => {},
+    followChains: resolve,
+  } as unknown as DatabaseNode;
+  t.mock.method(Departures.prototype, 'look', () => {});
+  t.mock.method(FollowedDatabases.prototype, 'follow', () => {});
+  t.mock.method(FollowedDatabases.prototype, 'named', () => ({ record: ONLY }));
+  const databases = new NodeDatabases({
+    logger: silentLogger,
+    random: new Sfc32(1, 2),
+    clock: new ManualClock(),
+    users: { expect: () => {} } as unknown as Users,
+  });
+  t.mock.method(databases.users, 'follow', () => false);
+  databases.enter(node, catalog);
+  await loaded;
+  const settings = { ...ONLY.settings, changes: true };
+  assert.deepEqual(await databases.configure('main', { changes: true }, 1), {
+    name: 'main',
+    id: 1,
+    settings,
+  });
+  assert.deepEqual(await databases.create('shop', 1, { changes: true }), {
+    name: 'shop',
+    id: 2,
+    settings,
+  });
+});
