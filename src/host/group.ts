@@ -39,6 +39,8 @@ export class Group {
       readonly absence: Absence;
       /** Whether node `id` is still a member of any database, and so cannot leave the cluster. */
       readonly isNeeded: (id: NodeId) => boolean;
+      /** Returns this node's replica of the group that defines the cluster's members. */
+      readonly clusterReplica: () => Replica | undefined;
       readonly events: GroupEvents;
     },
   ) {

@@ -189,3 +189,12 @@ test('groups without a majority do not block membership changes in other groups'
   assert.equal(groups.awake, 16, 'only a limited number of groups is opened at a time');
   cluster.until(() => groups.replica(SECOND)?.raft.config.members.length === 3);
 });
+
+test('a leader with an outdated list of cluster members does not remove newer members', () => {
+  const cluster = withSecond();
+  const leader = cluster.leaderOf(SECOND);
+  const { raft } = leader.replica(SECOND);
+  leader.host.groups.follow([leader.host.self]);
+  cluster.clock.advance(1000);
+  assert.equal(raft.status().configIndex, 1);
+});

@@ -88,6 +88,7 @@ function leading() {
     electionTimeoutMs: 1000,
     absence,
     isNeeded: (id) => needed.has(id),
+    clusterReplica: () => replica,
   });
   return { clock, agree, hear, replica, needed, membership };
 }

@@ -49,6 +49,7 @@ export class Membership {
   readonly #electionTimeoutMs: number;
   readonly #absence: Absence;
   readonly #isNeeded: (id: NodeId) => boolean;
+  readonly #clusterReplica: () => Replica | undefined;
   readonly #rounds = new Map<NodeId, Round>();
   #timer: Timer | null = null;
   #closed = false;
@@ -67,6 +68,8 @@ export class Membership {
     readonly absence: Absence;
     /** Whether node `id` is still a member of any database, and so cannot leave the cluster. */
     readonly isNeeded: (id: NodeId) => boolean;
+    /** Returns this node's replica of the group that defines the cluster's members. */
+    readonly clusterReplica: () => Replica | undefined;
   }) {
     this.#replica = options.replica;
     this.#clock = options.clock;
@@ -74,6 +77,7 @@ export class Membership {
     this.#electionTimeoutMs = options.electionTimeoutMs;
     this.#absence = options.absence;
     this.#isNeeded = options.isNeeded;
+    this.#clusterReplica = options.clusterReplica;
   }
 
   get config(): Config {
@@ -202,8 +206,31 @@ export class Membership {
       else this.#clock.after(LOOK_MS, () => this.#follow(!joinsFirst));
     };
     if (old !== undefined && (next === undefined || !joinsFirst)) {
-      this.#perform(removal(this.config, old.id, this.#view), done);
+      this.#confirmLeaving(old, (isConfirmed) => {
+        // The leader or the members may have changed during the wait.
+        const isPresent = this.config.members.some((known) => isSame(known, old));
+        if (isConfirmed && isPresent && !this.#closed && this.#replica.isLeader)
+          this.#perform(removal(this.config, old.id, this.#view), done);
+        else done(`membership: Cannot confirm that ${old.id} must be removed`);
+      });
     } else if (next !== undefined) this.join(next, this.#clock.now() + CHANGE_MS, done);
+  }
+
+  /**
+   * Checks with a linearizable read that `member` is leaving the cluster or has left it. Without
+   * the read, a node whose member list is outdated would remove the members that joined later.
+   */
+  #confirmLeaving(member: Member, done: (isConfirmed: boolean) => void): void {
+    const cluster = this.#clusterReplica();
+    if (cluster === undefined) {
+      done(false);
+      return;
+    }
+    cluster.read(this.#clock.now() + CHANGE_MS, ({ kind }) => {
+      const members = cluster.raft.settledConfig?.members;
+      const stays = members?.some((known) => isSame(known, member) && known.role !== 'leaving');
+      done(kind === 'ready' && stays === false);
+    });
   }
 
   /** Whether a connected learner is waiting to be promoted. */

@@ -432,6 +432,7 @@ export class NodeHost implements TransportEvents {
         (isCluster && !this.groups.knowsGroupsOf(id)) ||
         this.groups.hasMember(id) ||
         this.chains.hasMember(id),
+      clusterReplica: () => this.#awake.get(CLUSTER_GROUP)?.replica,
       measures: this.measures,
       events: {
         fatal: (error) => this.fail(error),
