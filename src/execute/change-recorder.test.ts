@@ -10,6 +10,7 @@ import { ChangeRecorder } from './change-recorder.ts';
 import { parse, type Said, statementOf } from './client.suite.ts';
 import { apply } from './follow.suite.ts';
 import { Runner } from './runner.ts';
+import { schemaOf } from './schema.ts';
 import { DEFAULT_LIMITS, type Limits, type Work } from './work.ts';
 
 const FORMAT = formatToNumber(PLAIN_FORMAT);
@@ -220,4 +221,18 @@ test('no-op schema statements are not recorded after VACUUM', () => {
     'CREATE TABLE temp.t AS SELECT 2',
   ]);
   assert.deepEqual(database.take(), []);
+});
+
+test('changes are recorded even if permanent tables are named like PRAGMA functions', () => {
+  const database = new Followed();
+  database.run(['CREATE TABLE pragma_table_list(a)', 'CREATE TABLE pragma_table_xinfo(a)']);
+  database.run(['INSERT INTO pragma_table_list VALUES (1)']);
+  assert.deepEqual(
+    database
+      .take()
+      .flat()
+      .map(({ kind }) => kind),
+    ['schema', 'schema', 'insert'],
+  );
+  assert.equal(schemaOf(database.connection).tables.size, 2);
 });

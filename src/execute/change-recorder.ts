@@ -4,7 +4,7 @@ import type { Connection } from '../engine/connection.ts';
 import { CHANGE, type RowChange } from '../engine/row-change.ts';
 import type { Statement } from '../engine/statement.ts';
 import type { Observed, SchemaChange } from './guard.ts';
-import { textFrom } from './schema.ts';
+import { BUILT_IN, textFrom } from './schema.ts';
 
 /** Size limit for the recorded changes of one request. Further rows are not recorded. */
 const BYTES_MAX = 268_435_456;
@@ -13,8 +13,8 @@ const BYTES_MAX = 268_435_456;
 const SELECT_TABLES = `
   SELECT json_group_array(json_array(name, json((
     SELECT json_group_array(json_array(name, pk, hidden))
-    FROM main.pragma_table_xinfo(l.name, 'main')
-  )))) FROM main.pragma_table_list AS l
+    FROM ${BUILT_IN}.pragma_table_xinfo(l.name, 'main')
+  )))) FROM ${BUILT_IN}.pragma_table_list AS l
   WHERE schema = 'main' AND type = 'table' AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\'`;
 
 type TableRow = readonly [

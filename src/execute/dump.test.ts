@@ -134,3 +134,9 @@ test('dump() writes tables that are named like properties of Object.prototype', 
   source.exec('CREATE TABLE constructor(a); INSERT INTO constructor VALUES (7)');
   assert.equal(load(dumpOf(source)).prepare('SELECT a FROM constructor').get()?.['a'], 7);
 });
+
+test('dump() works if tables are named like the functions that it uses', () => {
+  const connection = tableOf([1n]);
+  connection.exec('CREATE TABLE json_each(a); CREATE TABLE pragma_table_info(a)');
+  assert.match(dumpOf(connection, ['t']), /INSERT INTO "t" VALUES\(1\)/);
+});

@@ -14,6 +14,7 @@ import type { Value } from '../engine/parameters.ts';
 import type { Statement } from '../engine/statement.ts';
 import { TYPE } from '../result/row-source.ts';
 import type { SendPiece } from '../result/rows-writer.ts';
+import { BUILT_IN } from './schema.ts';
 
 /** Buffered output is sent when it reaches this size. */
 const PIECE_BYTES = 131_072;
@@ -29,8 +30,9 @@ const CARRIAGE_RETURN = 13;
  * JSON array `?1`, or to their shadow tables. An empty array selects everything.
  */
 const CHOSEN = `
-  ?1 = '[]' OR tbl_name COLLATE NOCASE IN (SELECT value FROM json_each(?1)) OR EXISTS (
-    SELECT 1 FROM sqlite_schema v JOIN json_each(?1) ON v.name = value COLLATE NOCASE
+  ?1 = '[]' OR tbl_name COLLATE NOCASE IN (SELECT value FROM ${BUILT_IN}.json_each(?1))
+  OR EXISTS (
+    SELECT 1 FROM sqlite_schema v JOIN ${BUILT_IN}.json_each(?1) ON v.name = value COLLATE NOCASE
     WHERE v.sql LIKE 'CREATE VIRTUAL TABLE%'
     AND substr(o.tbl_name, 1, length(v.name) + 1) = v.name || '_')`;
 
@@ -43,11 +45,12 @@ const OBJECTS = `
   ORDER BY type = 'table' DESC, name = 'sqlite_sequence', type DESC, rowid`;
 
 const UNKNOWN = `
-  SELECT value FROM json_each(?1)
+  SELECT value FROM ${BUILT_IN}.json_each(?1)
   WHERE value COLLATE NOCASE NOT IN (SELECT tbl_name FROM sqlite_schema)`;
 
 /** Selects the quoted column names of a table, without generated and hidden columns. */
-const COLUMNS = `SELECT group_concat(format('"%w"', name)) FROM pragma_table_info(?1)`;
+const COLUMNS = `
+  SELECT group_concat(format('"%w"', name)) FROM ${BUILT_IN}.pragma_table_info(?1)`;
 
 /**
  * The internal SQLite tables that are dumped, each with the SQL that must run before its rows are

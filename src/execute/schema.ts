@@ -2,13 +2,20 @@ import { decodeText } from '../base/bytes.ts';
 import type { Connection } from '../engine/connection.ts';
 import type { Schema } from './table-guard.ts';
 
+/**
+ * The database name to put before a table-valued function such as `json_each` in internal queries.
+ * Without it, a client's table of the same name would hide the function. No database has this name,
+ * so SQLite finds no table there, and it ignores the database name when it looks for a function.
+ */
+export const BUILT_IN = 'built_in';
+
 /** Selects four lists of names: tables, views, triggers, and shadow tables. */
 const NAMES = `
   SELECT json_array(
     json_group_array(lower(name)) FILTER (WHERE type = 'table'),
     json_group_array(lower(name)) FILTER (WHERE type = 'view'),
     json_group_array(lower(name)) FILTER (WHERE type = 'trigger'),
-    json((SELECT json_group_array(lower(name)) FROM main.pragma_table_list
+    json((SELECT json_group_array(lower(name)) FROM ${BUILT_IN}.pragma_table_list
           WHERE schema = 'main' AND type = 'shadow')))
   FROM sqlite_schema`;
 
