@@ -176,7 +176,7 @@ export class Replicator {
         const part = await this.#store.receive(shard, { after, sender });
         // There is nothing more to read, so treat the shard as caught up. The stream omits log
         // entries that change nothing, so it might never reach the exact index in `#barrier`.
-        if (part.through === after && this.#barrier !== null) this.#barrier[shard] = 0;
+        if (part.isCaughtUp && this.#barrier !== null) this.#barrier[shard] = 0;
         applied[shard] = part.through;
         parts.push(part);
       } catch (error) {

@@ -37,6 +37,8 @@ export interface Received {
   /** The log index after which to continue reading. */
   readonly through: number;
   readonly hasRevisions: boolean;
+  /** Whether the stream had nothing new, not even the start of a transaction. */
+  readonly isCaughtUp: boolean;
 }
 
 /** Reads and writes the rows and the schema stored in the cluster. Every write is idempotent. */
@@ -143,12 +145,14 @@ export class Store {
           hasRevisions ||= name === SCHEMA;
         }
         if (!reader.isWhole) throw malformedRow();
-        if (!isOpen && rows.length >= BATCH.rows) return { rows, through: index, hasRevisions };
+        if (!isOpen && rows.length >= BATCH.rows)
+          return { rows, through: index, hasRevisions, isCaughtUp: false };
       }
-      if (!isOpen) return { rows, through, hasRevisions };
+      if (!isOpen) return { rows, through, hasRevisions, isCaughtUp: through === after };
       // Only the start of a transaction could be read, because this node has not applied the rest
       // yet. Return no rows, so that the next call reads the transaction from its start.
-      if (records.length === 0) return { rows: [], through: after, hasRevisions };
+      if (records.length === 0)
+        return { rows: [], through: after, hasRevisions, isCaughtUp: false };
       from = through;
     }
   }
