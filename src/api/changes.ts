@@ -72,10 +72,14 @@ const TRANSIENT: ReadonlySet<string> = new Set([
   'moved',
 ]);
 
-/** Yields the transactions that change a database, in order, until `signal` is aborted. */
+/**
+ * Yields the transactions that change a database, in order, until `signal` is aborted. `closed`
+ * signals that the port was closed, after which failed requests are not retried.
+ */
 export async function* follow(
   port: Pick<Port, 'changes'>,
   { since, tables = [], signal }: ChangesOptions,
+  closed: AbortSignal | null = null,
 ): AsyncGenerator<ChangedTransaction, void, undefined> {
   const start = since === undefined ? { index: 0, count: 0 } : parsePosition(since);
   if (start === null) {
@@ -85,7 +89,7 @@ export async function* follow(
   const reader = new TransactionReader(start, wantsTables(tables));
   let after = since === undefined ? null : start.index - 1;
   for (;;) {
-    const part = await nextPart(port, after, signal ?? null);
+    const part = await nextPart(port, { after, signal: signal ?? null }, closed);
     if (part === null) return;
     for (const record of part.records) yield* reader.read(record);
     after = part.through;
@@ -95,8 +99,8 @@ export async function* follow(
 /** Fetches the next changes, with retries. Returns null if aborted. @throws {QuorliteError} */
 async function nextPart(
   port: Pick<Port, 'changes'>,
-  after: number | null,
-  signal: AbortSignal | null,
+  { after, signal }: Omit<ChangesQuestion, 'timeoutMs'>,
+  closed: AbortSignal | null,
 ): Promise<HistoryPart | null> {
   const deadline = performance.now() + RETRY_TIMEOUT_MS;
   const isOver = (): boolean => signal?.aborted === true;
@@ -107,7 +111,7 @@ async function nextPart(
     } catch (error) {
       if (isOver()) return null;
       const isTransient = error instanceof QuorliteError && TRANSIENT.has(error.code);
-      if (!isTransient || performance.now() > deadline) throw error;
+      if (!isTransient || closed?.aborted === true || performance.now() > deadline) throw error;
       await delay(RETRY_MS);
     }
   }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { QuorliteError } from '../base/errors.ts';
 import { DEFAULTS } from './options.ts';
 import { Quorlite } from './quorlite.ts';
 import { sql } from './sql.ts';
@@ -95,4 +96,13 @@ test('close() ends live queries, including those on other database handles', asy
   const running = [db, db.database('shop')].map((each) => each.live('SELECT 1', [], () => {}));
   await db.close();
   assert.deepEqual(await Promise.all(running), [undefined, undefined]);
+});
+
+test('changes() does not retry after close()', async (t) => {
+  const { db, port } = await open();
+  const errors = [new QuorliteError('stopping', 'closed')];
+  t.mock.method(port, 'changes', () => Promise.reject(errors.pop() ?? new Error('retried')));
+  const ended = assert.rejects(db.changes().next(), { code: 'stopping' });
+  await db.close();
+  await ended;
 });

@@ -185,7 +185,8 @@ export class Quorlite extends Queries implements AsyncDisposable {
    * Enable change capture first: `databases.configure('main', { changes: true })`. The stream
    * survives the loss of a node and delivers each change once.
    *
-   * @throws {QuorliteError} `not-kept` if change capture is off or the changes have expired
+   * @throws {QuorliteError} `not-kept` if change capture is off or the changes have expired, and
+   *   `stopping` if the database is closed
    *
    * @example
    * for await (const { id, changes } of db.changes({ tables: ['city'], signal })) {
@@ -195,7 +196,8 @@ export class Quorlite extends Queries implements AsyncDisposable {
   async *changes(
     options: ChangesOptions = {},
   ): AsyncGenerator<TransactionChanges, void, undefined> {
-    for await (const transaction of follow(this.#port, options)) yield changesOf(transaction);
+    for await (const transaction of follow(this.#port, options, this.#closed))
+      yield changesOf(transaction);
   }
 
   /**

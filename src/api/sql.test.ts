@@ -53,3 +53,8 @@ test('a value that SQLite cannot store is rejected with advice', () => {
   refuse([1], /^Cannot store \[object Array\]: .*JSON\.stringify/);
   refuse(2n ** 63n, /^Cannot store the integer 9223372036854775808: integers must fit in 64 bits$/);
 });
+
+test('sql rejects a nested fragment with named parameters', () => {
+  const inner = new Sql('a = :a', { a: 1 });
+  assert.throws(() => sql`SELECT ${inner}, ${2}`, { code: 'invalid-request' });
+});

@@ -31,7 +31,8 @@ const texts = new WeakMap<TemplateStringsArray, string>();
  * Builds a statement or SQL fragment in which each `${…}` value is bound as a parameter. Fragments
  * can be nested in other templates.
  *
- * @throws {QuorliteError} `invalid-request` if a value cannot be stored or is inside quotes
+ * @throws {QuorliteError} `invalid-request` if a value cannot be stored or is inside quotes, or if
+ *   a nested fragment has named parameters
  *
  * @example
  * const filter = onlyLarge ? sql`AND population > ${1_000_000}` : sql``;
@@ -45,7 +46,7 @@ export function sql(strings: TemplateStringsArray, ...values: readonly TemplateV
   values.forEach((value, at) => {
     const part = value instanceof Sql ? value : null;
     if (part === null) parameters.push(toStored(value as Parameter));
-    else parameters.push(...part.positional);
+    else parameters.push(...positionalOf(part));
     joined += (part?.sql ?? PLACEHOLDER) + (strings[at + 1] ?? '');
   });
   return new Sql(joined, parameters);
@@ -83,6 +84,13 @@ function refuseQuoted(strings: readonly string[]): void {
       throw new QuorliteError('invalid-request', `${text}: ${reason}`);
     }
   }
+}
+
+/** Returns a fragment's values. Named ones are rejected, as two fragments could use one name. */
+function positionalOf({ positional, named }: Sql): Sql['positional'] {
+  if (named.length === 0) return positional;
+  const text = 'Cannot nest an SQL fragment that has named parameters';
+  throw new QuorliteError('invalid-request', `${text}. Use positional parameters instead`);
 }
 
 function isParameter(value: TemplateValue): value is Parameter {

@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
-import { getEventListeners } from 'node:events';
+import { getEventListeners, once } from 'node:events';
+import { Readable } from 'node:stream';
 import { test } from 'node:test';
 
 import type { UserDirectory } from '../access/directory.ts';
+import { backupOf } from '../api/backup.ts';
 import { DEFAULTS } from '../api/options.ts';
 import { Quorlite } from '../api/quorlite.ts';
 import type { Databases } from '../db/databases.ts';
-import type { ReadRequest, Reply, WriteRequest } from '../db/request.ts';
+import type { Backup, BackupRequest, ReadRequest, Reply, WriteRequest } from '../db/request.ts';
 import { formatFromNumber } from '../result/format.ts';
 import { createRowsWriter } from '../result/rows-writer.ts';
 import { NodePort } from './node-port.ts';
@@ -29,6 +31,11 @@ class FakeDatabase {
     return this.#answer(`query ${request.level}`, request);
   }
 
+  backup({ reader }: BackupRequest): Promise<Backup> {
+    reader?.whenLeft(() => {});
+    return Promise.resolve({ index: 1, servedBy: '', pieces: Readable.from(['data']) });
+  }
+
   onlyReads(): boolean {
     return true;
   }
@@ -49,7 +56,7 @@ class FakeDatabase {
   }
 }
 
-function open(): { readonly db: Quorlite; readonly asked: string[] } {
+function open(): { readonly db: Quorlite; readonly port: NodePort; readonly asked: string[] } {
   const database = new FakeDatabase();
   const databases = { find: () => Promise.resolve(database) } as unknown as Databases;
   const port = new NodePort(databases, {
@@ -58,7 +65,7 @@ function open(): { readonly db: Quorlite; readonly asked: string[] } {
     users: {} as unknown as UserDirectory,
     stop: () => Promise.resolve(),
   });
-  return { db: new Quorlite(port, DEFAULTS), asked: database.asked };
+  return { db: new Quorlite(port, DEFAULTS), port, asked: database.asked };
 }
 
 test('a transaction sends the token from the last reply, and reads via execute()', async () => {
@@ -104,5 +111,13 @@ test('a read-only transaction sends only queries, without BEGIN or SAVEPOINT', a
 test('a finished query leaves no listener on its abort signal', async () => {
   const { signal } = new AbortController();
   await open().db.query('SELECT 1', [], { signal });
+  assert.equal(getEventListeners(signal, 'abort').length, 0);
+});
+
+test('a backup listens to its abort signal only until its stream closes', async () => {
+  const { signal } = new AbortController();
+  const { pieces } = await open().port.backup(backupOf({ signal }, 1000));
+  assert.equal(getEventListeners(signal, 'abort').length, 1);
+  await once(pieces.resume(), 'close');
   assert.equal(getEventListeners(signal, 'abort').length, 0);
 });

@@ -110,7 +110,15 @@ export class NodePort implements Port {
     const database = await this.#find();
     const request = { content, level, timeoutMs };
     if (signal === null) return database.backup(request);
-    return database.backup({ ...request, reader: { whenLeft: whenAborted(signal) } });
+    const { reader, release } = readerOf(signal);
+    try {
+      const backup = await database.backup({ ...request, reader });
+      backup.pieces.once('close', release);
+      return backup;
+    } catch (error) {
+      release();
+      throw error;
+    }
   }
 
   async changes({ after, timeoutMs, signal }: ChangesQuestion): Promise<HistoryPart> {
@@ -186,16 +194,25 @@ function transactionOf({ transaction, mayStayOpen }: Question): {
  * listeners afterwards, because an application may use one signal for any number of requests.
  */
 async function withReader<T>(signal: AbortSignal, run: (reader: Reader) => Promise<T>): Promise<T> {
+  const { reader, release } = readerOf(signal);
+  try {
+    return await run(reader);
+  } finally {
+    release();
+  }
+}
+
+/** Adapts `signal` to a `Reader`. `release` removes the abort listeners that the reader added. */
+function readerOf(signal: AbortSignal): { readonly reader: Reader; readonly release: () => void } {
   const listeners: (() => void)[] = [];
   const whenLeft = (listener: () => void): void => {
     listeners.push(listener);
     whenAborted(signal)(listener);
   };
-  try {
-    return await run({ whenLeft });
-  } finally {
+  const release = (): void => {
     for (const listener of listeners) signal.removeEventListener('abort', listener);
-  }
+  };
+  return { reader: { whenLeft }, release };
 }
 
 function whenAborted(signal: AbortSignal): (left: () => void) => void {
