@@ -15,11 +15,15 @@ import {
   becomePreCandidate,
   castVote,
 } from './roles.ts';
-import type { State } from './state.ts';
+import { drawTimeout, type State } from './state.ts';
 
 /** Handles an election timeout: campaigns if allowed, and otherwise clears the known leader. */
 export function onElectionTimeout(state: State): void {
-  if (state.promotable) campaign(state);
+  const { contact, settings, timer } = state;
+  // A candidate votes for itself, so it must wait for the leader's lease to end like any voter.
+  const mustWait = settings.leases && hearsLeader(state, state.id) && otherVoters(state).length > 0;
+  if (mustWait) timer.dueMs = contact.heardMs + drawTimeout(settings, state.random);
+  else if (state.promotable) campaign(state);
   else if (state.leader !== null) becomeFollower(state, state.term, null);
   else redrawTimer(state);
 }
@@ -68,7 +72,9 @@ export function onPreVote(state: State, message: PreVote): void {
 /** Grants at most one vote per term, to a candidate whose log is up to date (Raft §5.2, §5.4.1). */
 export function onVote(state: State, message: Vote): void {
   const { from: to } = message;
-  const granted = mayVote(state, message, false);
+  // The previous leader's lease may still be valid, even if this node is already in a newer term.
+  const isLeased = state.settings.leases && !message.transfer && hearsLeader(state, to);
+  const granted = !isLeased && mayVote(state, message, false);
   if (granted) {
     castVote(state, to);
     restartTimer(state);

@@ -128,3 +128,34 @@ test('leaseValid() is true only with leases on, for a leader with a commit in it
   cluster.tick('n1');
   assert.deepEqual(leasesOf(cluster), []);
 });
+
+test('a voter that has learned of a newer term still does not vote during a lease', () => {
+  const cluster = Cluster.of(3, { leases: true });
+  cluster.elect('n1');
+  cluster.run(300);
+  const route = { from: 'n3', to: 'n2', term: 2 } as const;
+  cluster.step({ kind: 'pre-vote-reply', ...route, granted: false });
+  cluster.step({ kind: 'vote', ...route, last: { index: 9, term: 1 }, transfer: false });
+  const replies = cluster.wire.filter((message) => message.kind === 'vote-reply');
+  assert.deepEqual(
+    replies.map(({ granted }) => granted),
+    [false],
+  );
+});
+
+test('standNow() and standSoon() wait until a lease can no longer be valid', () => {
+  for (const stand of ['standNow', 'standSoon'] as const) {
+    const cluster = Cluster.of(3, { leases: true });
+    cluster.elect('n1');
+    cluster.cut('n1', 'n3');
+    cluster.cut('n3', 'n1');
+    cluster.run(3000);
+    cluster.crash('n2');
+    cluster.restart('n2');
+    cluster.partition(['n1'], ['n2', 'n3']);
+    cluster.get('n2').raft[stand]();
+    cluster.run(300);
+    assert.deepEqual(leasesOf(cluster), ['n1'], stand);
+    assert.equal(cluster.leaders().length, 1, stand);
+  }
+});
