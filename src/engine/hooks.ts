@@ -18,7 +18,12 @@ export type Authorizer = (
 /** Called for each row before it is changed, in the order of the changes. */
 export type ChangeListener = (change: RowChange) => void;
 
-const SIGNATURES = { authorize: 'iiiiii:i', progress: 'i:i', change: 'iiiiiJJ:' } as const;
+const SIGNATURES = {
+  authorize: 'iiiiii:i',
+  progress: 'i:i',
+  change: 'iiiiiJJ:',
+  commit: 'i:i',
+} as const;
 
 /**
  * The value that SQLite receives if a hook throws. From an authorizer it means SQLITE_DENY, and
@@ -50,6 +55,8 @@ export class Hooks {
           return decide?.(action, first, second, database, trigger) ?? REFUSE;
         },
         progress: (db) => ((this.#progress.get(db)?.() ?? true) ? 1 : 0),
+        // A nonzero result turns the commit into a rollback.
+        commit: () => (instance.hasUnreadableRow ? 1 : 0),
         change: (...[, db = 0, kind = 0, database = 0, table = 0, before, after]) => {
           change.set(db, kind, database, table);
           // The rowids are BigInts, because `SIGNATURES` declares them with the type letter `J`.
@@ -81,6 +88,7 @@ export class Hooks {
     if (listener === null) this.#listeners.delete(db);
     else this.#listeners.set(db, listener);
     this.#instance.c.sqlite3_preupdate_hook(db, listener === null ? 0 : this.#pointers.change, db);
+    this.#instance.c.sqlite3_commit_hook(db, listener === null ? 0 : this.#pointers.commit, db);
   }
 
   /** Drops the callbacks of a connection that closes. */

@@ -14,6 +14,11 @@ export class Instance {
   c: Functions;
   /** Whether row values can be read directly from the heap, as `value-layout.ts` describes. */
   valuesAreReadable = false;
+  /**
+   * Whether a change listener got NULL in place of a value because a page could not be read. SQLite
+   * ignores that error, so the engine must fail the statement itself. Each `run()` resets this.
+   */
+  hasUnreadableRow = false;
   /** Scratch space for two output pointers of a C function. */
   readonly results: number;
   readonly #table: WebAssembly.Table;
@@ -65,6 +70,7 @@ export class Instance {
     ...parameters: Parameters
   ): number {
     this.#thrown = null;
+    this.hasUnreadableRow = false;
     try {
       return call(...parameters);
     } catch (cause) {

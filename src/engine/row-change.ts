@@ -1,4 +1,5 @@
 import { type RowSource, TYPE } from '../result/row-source.ts';
+import { RESULT } from './errors.ts';
 import type { GetChanged } from './functions.ts';
 import type { Instance } from './instance.ts';
 import { FLAG, TYPE_OF_FLAGS, VALUE } from './value-layout.ts';
@@ -138,6 +139,8 @@ class ChangedRow implements RowSource {
     if (column === this.#column) return this.#value;
     const { heap, results } = this.#instance;
     const code = this.#get(this.#connection, column, results);
+    // Only I/O errors need handling. If memory runs out, SQLite fails the statement itself.
+    if ((code & 0xff) === RESULT.ioerr) this.#instance.hasUnreadableRow = true;
     this.#column = column;
     this.#value = code === 0 ? heap.word(results) : 0;
     return this.#value;

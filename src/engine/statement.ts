@@ -149,6 +149,7 @@ export class Statement implements RowSource {
     const address = this.#open();
     const { c } = this.#instance;
     const code = this.#instance.run(c.sqlite3_step, address);
+    if (this.#instance.hasUnreadableRow) this.#failUnreadable();
     if (code === RESULT.row) {
       if (this.#values === 0) this.columnCount = c.sqlite3_column_count(address);
       this.#values = this.#instance.valuesAreReadable ? c.sqlite3_column_value(address, 0) : 0;
@@ -167,6 +168,18 @@ export class Statement implements RowSource {
     this.hasKeptChanges = bytes[address + ERROR_ACTION] === FAIL || !canUndo;
     this.reset();
     throw error;
+  }
+
+  /**
+   * Fails a statement whose change listener could not read a row. In autocommit mode, the commit
+   * hook rolls the statement back. In a transaction the caller must roll back, as after any I/O
+   * error.
+   */
+  #failUnreadable(): never {
+    const { cause } = this.#instance.error(this.#db, RESULT.ioerr);
+    this.hasKeptChanges = false;
+    this.reset();
+    throw new SqliteError(RESULT.ioerr, 'disk I/O error', { cause });
   }
 
   /** Resets the statement, so that it can be bound and executed again. */

@@ -4,13 +4,14 @@ import { test } from 'node:test';
 import { below, Sfc32 } from '../base/prng.ts';
 import { type Change, ChangesReader } from '../changes/reader.ts';
 import type { Connection } from '../engine/connection.ts';
-import { openEmpty, select } from '../engine/database.suite.ts';
+import { openEmpty, PatchedFiles, select } from '../engine/database.suite.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../result/format.ts';
 import { ChangeRecorder } from './change-recorder.ts';
 import { parse, type Said, statementOf } from './client.suite.ts';
 import { apply } from './follow.suite.ts';
 import { Runner } from './runner.ts';
 import { schemaOf } from './schema.ts';
+import { OverBudget } from './watch.ts';
 import { DEFAULT_LIMITS, type Limits, type Work } from './work.ts';
 
 const FORMAT = formatToNumber(PLAIN_FORMAT);
@@ -235,4 +236,33 @@ test('changes are recorded even if permanent tables are named like PRAGMA functi
     ['schema', 'schema', 'insert'],
   );
   assert.equal(schemaOf(database.connection).tables.size, 2);
+});
+
+test('a write is rolled back if the old values of a row cannot be read in time', () => {
+  for (const transaction of [false, true])
+    for (const sql of ['DELETE FROM t WHERE rowid = 1', 'DELETE FROM t RETURNING rowid']) {
+      let isLate = false;
+      const files = new PatchedFiles((name, file) => ({
+        read: (...where) => {
+          // The last page holds the end of the long value. Only the recorder needs to read it.
+          if (isLate && name === 'test.db' && where.includes(file.size() - 4096))
+            throw new OverBudget();
+          return file.read(...where);
+        },
+      }));
+      const connection = openEmpty({ files });
+      connection.exec(`PRAGMA page_size = 4096; CREATE TABLE t(a); CREATE TABLE spare(a);
+        INSERT INTO t VALUES (randomblob(5000)); DROP TABLE spare; PRAGMA shrink_memory`);
+      const recorder = new ChangeRecorder(1000);
+      const work = { statements: [statementOf(sql)], transaction, rows: true, format: FORMAT };
+      isLate = true;
+      const { kind } = new Runner(connection, () => 0, recorder).run(
+        { ...work, mode: 'write' },
+        DEFAULT_LIMITS,
+      );
+      isLate = false;
+      assert.equal(kind, 'unfinished');
+      assert.deepEqual(recorder.take(), []);
+      assert.deepEqual(select(connection, 'SELECT length(a) FROM t'), [[5000n]]);
+    }
 });
