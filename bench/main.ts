@@ -76,7 +76,8 @@ function print(outcome: Outcome): void {
   if (outcome.sidecar.length > 0)
     console.log(`\n${formatTable(['sidecar', 'measured', 'wanted'], outcome.sidecar)}`);
   for (const problem of wrong) console.error(`WRONG: ${problem}`);
-  if (wrong.length === 0) console.log('\nEvery node has each acknowledged row exactly once.');
+  if (wrong.length === 0 && outcome.stages.length > 0)
+    console.log('\nThe check of the clusters found no lost or duplicated rows.');
 }
 
 /**

@@ -40,7 +40,9 @@ async function install(folder: string): Promise<void> {
   await mkdir(folder, { recursive: true });
   const flags = ['--no-save', '--no-audit', '--no-fund', '--prefix', folder];
   try {
-    await promisify(execFile)('npm', ['install', ...flags, PACKAGE], { timeout: DOWNLOAD_MS });
+    await promisify(execFile)('npm', ['install', '--ignore-scripts', ...flags, PACKAGE], {
+      timeout: DOWNLOAD_MS,
+    });
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     throw new Error(

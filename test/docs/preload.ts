@@ -10,8 +10,8 @@ import { registerHooks } from 'node:module';
 import { replacePorts } from './ports.ts';
 
 const ROOT = new URL('../../', import.meta.url).href;
-/** Matches the parts of a built file that come from `src/cli`. */
-const CLI_CODE = /^\/\/#region src\/cli\/.*?^\/\/#endregion/gms;
+/** Matches the parts of a built file from `src/cli`. Each begins with its path in a comment. */
+const CLI_CODE = /^\/\/ src\/cli\/.*?(?=^\/\/[ #])/gms;
 const firstPort = Number(process.env['DOCS_FIRST_PORT']);
 const { exports } = JSON.parse(readFileSync(new URL('package.json', ROOT), 'utf8')) as {
   exports: Record<string, { default: string }>;
