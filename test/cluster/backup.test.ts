@@ -55,7 +55,10 @@ async function load(bytes: Buffer, format: string): Promise<DatabaseSync> {
   return new DatabaseSync(file);
 }
 
-/** Returns a backup's integrity check result, its cities, and the result of an index search. */
+/**
+ * Closes an opened backup and returns four facts about it: the result of the integrity check, the
+ * number of cities, the result of a full-text search, and the journal mode.
+ */
 function contentOf(database: DatabaseSync): unknown[] {
   const value = (sql: string): unknown => Object.values(database.prepare(sql).get() ?? {})[0];
   const content = [
@@ -84,7 +87,7 @@ test('every node backs up everything that was acknowledged, in every format', as
   }
 });
 
-test('a backup with vacuum is smaller, and one with compress is gzip', async () => {
+test('the vacuum option shrinks a backup, and the compress option gzips it', async () => {
   const bytesOf = async (query: string): Promise<Buffer> => {
     const response = await fetch(`${cluster.urls[0]}/db/backup?${query}`);
     return Buffer.from(await response.arrayBuffer());
@@ -125,7 +128,9 @@ test('quorlite backup leaves no file when it is interrupted', async () => {
   const folder = await mkdtemp(join(directory, 'interrupted-'));
   const args = ['backup', '--url', `http://127.0.0.1:${port}`, join(folder, 'never.db')];
   await using program = new Program(args);
-  await until('a file', async () => ((await readdir(folder)).length > 0 ? true : null));
+  await until('the backup file to be created', async () =>
+    (await readdir(folder)).length > 0 ? true : null,
+  );
   program.signal('SIGTERM');
   const { code, stderr } = await program.ended();
   assert.deepEqual([code, await readdir(folder)], [1, []]);
@@ -134,7 +139,7 @@ test('quorlite backup leaves no file when it is interrupted', async () => {
   server.close();
 });
 
-test('shell saves with .backup and .dump', async () => {
+test('the shell commands .backup and .dump save the database', async () => {
   const [file, sql] = [join(directory, 'shell.db'), join(directory, 'shell.sql')];
   const script = `.backup ${file}\n.once ${sql}\n.dump\n.dump\n`;
   const { code, stdout } = await runProgram(['shell', cluster.urls.join(',')], script);

@@ -9,7 +9,7 @@ import { execute, requireEqual, rows } from './sql.ts';
 
 const ROWS_PER_WRITE = 100;
 
-/** Writes `count` rows in entries of a hundred statements each. */
+/** Inserts `count` rows with ids starting at `from`, in transactions of 100 rows each. */
 async function writeRows(database: Database, from: number, count: number): Promise<void> {
   for (let first = from; first < from + count; first += ROWS_PER_WRITE) {
     const statements = Array.from(

@@ -30,7 +30,7 @@ function ordered(name: string, order: string): Promise<true> {
   );
 }
 
-test('a head that does not know it was replaced cannot start a transaction', async (t) => {
+test('a chain head that is unaware it was replaced cannot start a transaction', async (t) => {
   await databases.create('cut', MS, { protocol: 'chain', chain: { order: ['n3', 'n1', 'n2'] } });
   await ordered('cut', 'n3 n1 n2');
   const head = await cluster.node(2).databases.find('cut');
@@ -51,7 +51,7 @@ test('a head that does not know it was replaced cannot start a transaction', asy
 });
 
 for (const sql of ["UPDATE databases SET maker = ''", 'DELETE FROM databases']) {
-  test(`a conversion fails if its copy is cancelled concurrently: ${sql}`, async (t) => {
+  test(`conversion to a chain fails if it is cancelled during the copy: ${sql}`, async (t) => {
     const changes = t.mock.method(CatalogTable.prototype, 'change');
     const found = Reflect.get(DatabaseNode.prototype, 'found');
     function late(this: DatabaseNode, group: number, write: WriteCopy): Promise<void> {

@@ -15,7 +15,7 @@ let cluster: TestCluster;
 
 const find = (at: number, name: string): Promise<Database> => cluster.node(at).databases.find(name);
 
-/** Waits until every running node knows that the chain has this order. */
+/** Waits until every running node sees the chain's members in `order`, such as "n2 n3 n1". */
 function ordered(name: string, order: string): Promise<ChainView> {
   return until(`chain ${name} to have the order ${order}`, () => {
     const views = cluster.nodes
@@ -128,7 +128,8 @@ describe('a database on a chain', () => {
       code: 'unavailable',
     });
     assert.deepEqual(await rows(database, COUNT), [[1]]);
-    // A write with a key waits for its whole timeout.
+    // A write with an idempotency key keeps waiting until its timeout, so this one succeeds once
+    // the stopped node is back.
     const key = { client: 'test', number: 1, received: 0, since: 0, digest: '' };
     const work = workOf([['DELETE FROM t']], false);
     await Promise.all([

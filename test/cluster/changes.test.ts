@@ -19,7 +19,8 @@ async function entriesAfter(database: Database, index: number): Promise<readonly
 test('changes are recorded when enabled, and can be read on every node', async () => {
   await using cluster = await TestCluster.start(1, { trailingBytes: 0 });
   const { database, databases } = cluster.node(0);
-  // This write moves to a worker thread. That must not keep the next one from being recorded.
+  // This write is slow enough to be moved to a worker thread. The changes of the next write must
+  // still be recorded.
   const many = 'WITH n(a) AS (SELECT 1 UNION ALL SELECT a + 1 FROM n LIMIT 200000)';
   await execute(database, [`CREATE TABLE t AS ${many} SELECT a FROM n WHERE a < 0`]);
   const off = database.changes({ after: 0, timeoutMs: 0 });
@@ -32,7 +33,8 @@ test('changes are recorded when enabled, and can be read on every node', async (
     (await waiting).records.map(({ index }) => index),
     [last],
   );
-  // A node that starts from a snapshot has no change records, so it asks its peers.
+  // A node that starts from a snapshot has no records of earlier changes, so it fetches them from
+  // its peers.
   await database.compact();
   const joined = await cluster.open(1, { join: [cluster.peerAddress(0)] });
   await joined.entered;

@@ -19,7 +19,7 @@ test('three nodes: a write through any of them is read linearizably from each', 
   }
 });
 
-test('three nodes: state and content are equal at the same log index', async () => {
+test('three nodes: digests and pages are equal after concurrent writes', async () => {
   await using cluster = await TestCluster.start(3);
   const { database } = cluster.node(1);
   await execute(database, ['CREATE TABLE t (id INTEGER PRIMARY KEY, r DEFAULT (random()))']);

@@ -192,7 +192,7 @@ test('databases: an invalid file is rejected and leaves nothing behind', async (
   const whole = makeFile((db) => db.exec('CREATE TABLE t(x); CREATE INDEX i ON t(x)'));
   const damaged = Buffer.from(whole).fill(0xff, 4096, 4196);
   const text = whole.toString('latin1');
-  const senseless = Buffer.from(text.replace('INDEX i ON t(x)', 'INDEX i ON u(x)'), 'latin1');
+  const badSchema = Buffer.from(text.replace('INDEX i ON t(x)', 'INDEX i ON u(x)'), 'latin1');
   const small = makeFile((db) => db.exec('PRAGMA page_size=1024; CREATE TABLE t(x)'));
   const wide = makeFile((db) => db.exec("PRAGMA encoding='UTF-16'; CREATE TABLE t(x)"));
   for (const [file, message] of [
@@ -200,7 +200,7 @@ test('databases: an invalid file is rejected and leaves nothing behind', async (
     [Buffer.from('no database'), /it is not a SQLite database, or it is encrypted/],
     [Buffer.alloc(8192, 7), /it is not a SQLite database, or it is encrypted/],
     [damaged, /it is damaged \(/],
-    [senseless, /it is damaged \(malformed database schema/],
+    [badSchema, /it is damaged \(malformed database schema/],
     [whole.subarray(0, 8192), /it is truncated\. It has 8192 bytes instead of 12288/],
     [small, /its page size is 1024 bytes, but must be 4096\. .*VACUUM/],
   ] as const) {
@@ -261,7 +261,8 @@ test('databases: a database closed by an abandoned operation is reopened', async
   await databases.create('shop', 5000);
   const shop = (await databases.find('shop')) as GroupDatabase;
   await execute(shop, ['CREATE TABLE t(x)']);
-  // Simulate a node that closes the database for an abandoned operation and then crashes.
+  // Simulate a node that closes the database to start operation 99, and then crashes. A request to
+  // reopen it for a different operation (98) must have no effect.
   await shop.close(99, 5000);
   await shop.reopen(98, 5000);
   await assert.rejects(execute(shop, ['INSERT INTO t VALUES(1)']), { code: 'moved' });

@@ -37,7 +37,7 @@ async function nodePids(base: number): Promise<readonly number[]> {
 }
 
 async function allGone(pids: readonly number[]): Promise<void> {
-  await until('the nodes to be gone', () => (pids.some(isAlive) ? null : true));
+  await until('the node processes to exit', () => (pids.some(isAlive) ? null : true));
 }
 
 test('dev runs a cluster that survives a kill, and stops it cleanly', async (t) => {
@@ -113,7 +113,7 @@ test('serve exits on SIGTERM even while an endless read is running', async (t) =
     return (await fetch(`${url}/db/query?${query.toString()}`)).text();
   };
   const underWay = ask('1h').catch(String);
-  // By the time this query times out, the first one has started.
+  // Wait for a second query to time out. That gives the endless query above time to start.
   assert.match(await ask('200ms'), /time/);
   node.signal('SIGTERM');
   assert.equal((await node.ended()).code, 0);

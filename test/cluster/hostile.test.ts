@@ -1,6 +1,7 @@
 /**
- * Statements that made nodes diverge, crash or hang when every node executed the SQL itself. Each
- * must get a response in time and leave three identical, working nodes, even after a restart.
+ * Tests statements that made nodes diverge, crash or hang in an earlier design, in which every node
+ * executed the SQL itself. Each statement must get a response in time and leave three identical,
+ * working nodes, even after a restart.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -14,8 +15,9 @@ import { execute, requireEqual, type Result, rows } from './sql.ts';
 const LARGEST = 9223372036854775807n;
 const ENDLESS = 'WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c)';
 
-/** The timeout for endless statements. `SLACK_MS` is extra time for a busy machine. */
+/** The timeout for endless statements. */
 const LIMIT_MS = 300;
+/** Extra time that a request may take on a busy machine. */
 const SLACK_MS = 5000;
 
 async function run(database: Database, ...statements: string[]): Promise<readonly Result[]> {

@@ -115,7 +115,8 @@ test('M14: a leaving node stays until the leader knows which databases need it',
     .node(1)
     .leaveCluster()
     .then(() => 'left');
-  // Wait to confirm that the node stays. The leader checks for removable nodes once a second.
+  // Check that the node has not left after 2.5 seconds. That is long enough, because the leader
+  // looks for nodes that it can remove once a second.
   const early = await Promise.race([left, once(AbortSignal.timeout(2500), 'abort')]);
   read.mock.restore();
   readable.resolve();

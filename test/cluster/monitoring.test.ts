@@ -84,7 +84,7 @@ test("a node's report describes its view of the log", async () => {
   const leader = await cluster.leader();
   const { database } = cluster.node(leader);
   const { index } = await execute(database, ['CREATE TABLE t (a)']);
-  await until('the followers', () => {
+  await until('the followers to catch up', () => {
     const [main] = reportOf(cluster, leader).awake;
     return main?.behind.every(({ entries }) => entries === 0) === true ? true : null;
   });

@@ -112,7 +112,10 @@ export class TestCluster implements AsyncDisposable {
   }
 }
 
-/** Polls `look` until its result is not null, and returns it. Throws after `timeoutMs`. */
+/**
+ * Calls `look` repeatedly until it returns a value other than null, and returns that value. Throws
+ * after `timeoutMs`, with `what` in the message as the thing that was waited for.
+ */
 export async function until<T>(
   what: string,
   look: () => T | null | Promise<T | null>,

@@ -7,7 +7,7 @@ import type { QuorliteError } from '../../src/base/errors.ts';
 import { TestCluster, until } from './nodes.ts';
 import { execute, requireEqual, rows } from './sql.ts';
 
-/** Finds `text` in the journal segments in `directory`, and corrupts its middle byte. */
+/** Finds `text` in the journal segments in `directory`, and corrupts the text's first byte. */
 async function flipByte(directory: string, text: string): Promise<void> {
   for (const name of await readdir(directory)) {
     const path = join(directory, name);
@@ -18,7 +18,7 @@ async function flipByte(directory: string, text: string): Promise<void> {
     await writeFile(path, bytes);
     return;
   }
-  assert.fail(`"${text}" is in no segment of ${directory}`);
+  assert.fail(`"${text}" was not found in any journal segment in ${directory}`);
 }
 
 test('refusals: the error for a locked data directory names the process using it', async () => {
@@ -29,7 +29,7 @@ test('refusals: the error for a locked data directory names the process using it
   );
 });
 
-test('refusals: a data directory of another node, or of a newer quorlite', async () => {
+test('refusals: a data directory of another node or of a newer quorlite is rejected', async () => {
   await using cluster = await TestCluster.start(1);
   await cluster.stop(0);
   await assert.rejects(cluster.open(0, { id: 'other' }), /it belongs to node n1/);

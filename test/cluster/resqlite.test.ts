@@ -13,15 +13,15 @@ import { ReflectionClient } from '../grpc/reflection-client.ts';
 import { until } from './nodes.ts';
 import { Program, runProgram } from './program.ts';
 
-/** Statements per transaction. With 1, the test takes about 20 seconds longer. */
+/** Statements per transaction. Setting it to 1 makes the test about 20 seconds slower. */
 const GROUP = Number(process.env['QUORLITE_RESQLITE_GROUP'] ?? 10);
 
 const root = mkdtempSync(join(tmpdir(), 'quorlite-resqlite-'));
-const [added = '', ...founders] = (await findFreePorts(4)).map((port) => `localhost:${port}`);
+const [added = '', ...initialNodes] = (await findFreePorts(4)).map((port) => `localhost:${port}`);
 const nodes = new Map<string, Program>();
-const client = new ResqliteClient(founders);
+const client = new ResqliteClient(initialNodes);
 
-before(() => Promise.all(founders.map(start)));
+before(() => Promise.all(initialNodes.map(start)));
 after(async () => {
   client.close();
   for (const node of nodes.values()) await node[Symbol.asyncDispose]();
@@ -91,7 +91,7 @@ test('2,000 random statements leave equal files, while a node is killed and repl
     (_, n) =>
       `${n % GROUP === 0 ? 'BEGIN;' : ''}${insert(n)}${(n + 1) % GROUP === 0 ? 'END;' : ''}`,
   );
-  await using batch = new Program(['resqlite', `-server=${founders[0]}`, batchOf(lines)]);
+  await using batch = new Program(['resqlite', `-server=${initialNodes[0]}`, batchOf(lines)]);
   await until(
     'the first rows',
     async () => (await client.send({ query: 'SELECT 1 FROM t WHERE n = 300' })) || null,
@@ -106,7 +106,8 @@ test('2,000 random statements leave equal files, while a node is killed and repl
   for (const [at, node] of [...nodes.values()].entries()) {
     node.signal('SIGTERM');
     assert.equal((await node.ended()).code, 0, node.stderr);
-    // This command needs the new node for a majority, so it waits until that node catches up.
+    // With one node stopped, a majority must include the newly added node. This command therefore
+    // returns only when the new node has caught up.
     if (at === 0) await client.send({ command: 'SELECT 1' });
   }
   const files = [...nodes.keys()].map((address) =>
@@ -127,7 +128,7 @@ test('2,000 random statements leave equal files, while a node is killed and repl
 });
 
 async function start(address: string): Promise<void> {
-  const all = [...new Set([address, ...founders])].join(',');
+  const all = [...new Set([address, ...initialNodes])].join(',');
   const node = new Program(['resqlite', `-nodes=${all}`, `-data=${join(root, address)}`]);
   nodes.set(address, node);
   await node.prints(/Listening/);
@@ -141,7 +142,7 @@ function roleOf(address: string): string | undefined {
 }
 
 function findLeader(): Promise<string> {
-  return until('a leader', () => founders.find((one) => roleOf(one) === 'leader') ?? null);
+  return until('a leader', () => initialNodes.find((one) => roleOf(one) === 'leader') ?? null);
 }
 
 async function killLeader(): Promise<string> {

@@ -46,7 +46,7 @@ async function rowsOf(sql: string): Promise<string> {
   return stdout;
 }
 
-test('shell --file loads thousands of statements over several lines', async () => {
+test('shell --file loads thousands of multi-line statements', async () => {
   const inserts = Array.from(
     { length: 5000 },
     (_, id) => `INSERT INTO big VALUES (${id},\n  'a;b -- ''${id}''\n;');\n`,
@@ -61,7 +61,7 @@ test('shell --file loads thousands of statements over several lines', async () =
   );
 });
 
-test('shell --file loads a dump of sqlite3', async () => {
+test('shell --file loads the output of the sqlite3 .dump command', async () => {
   const dump = [
     'PRAGMA foreign_keys=OFF;',
     'BEGIN TRANSACTION;',

@@ -8,7 +8,7 @@ import { formatToNumber, PLAIN_FORMAT } from '../../src/result/format.ts';
 
 const FORMAT = formatToNumber(PLAIN_FORMAT);
 
-/** One element of a results array. */
+/** The result of one statement, in rqlite's JSON format. */
 export interface Result {
   readonly columns?: readonly string[];
   readonly values?: readonly (readonly unknown[])[];
@@ -17,10 +17,10 @@ export interface Result {
   readonly error?: string;
 }
 
-/** A statement as tests write it: its text, or its text and values. */
+/** A SQL string, or an array of a SQL string followed by its parameter values. */
 export type TestStatement = string | readonly [string, ...Value[]];
 
-/** Builds a request whose results are in the format that `parse` expects. */
+/** Builds a request that runs `statements` and returns their results as plain JSON. */
 export function workOf(
   statements: readonly TestStatement[],
   { rows = false, transaction = false }: Partial<Pick<Work, 'rows' | 'transaction'>> = {},

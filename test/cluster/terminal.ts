@@ -32,7 +32,7 @@ export class Terminal implements AsyncDisposable {
     const terminal = new Terminal(directory);
     const size = ['-x', '80', '-y', '40'];
     const state = [`XDG_STATE_HOME=${directory}`, 'NO_COLOR=1'];
-    // Keep the pane after the program exits, so that its exit code can be read.
+    // Keep the tmux pane open after the program exits, so that the exit code can be read.
     const stays = ['set-option', '-g', 'remain-on-exit', 'on'];
     const program = ['env', ...state, process.execPath, MAIN, ...args];
     await terminal.#tmux(
@@ -77,7 +77,7 @@ export class Terminal implements AsyncDisposable {
   /** Waits for the program to exit and returns its exit code. */
   async ended(): Promise<number> {
     const format = '#{pane_dead} #{pane_dead_status}';
-    return until('the end of the program', async () => {
+    return until('the program to exit', async () => {
       const [isDead, code] = (await this.#tmux('display-message', '-p', format)).split(' ');
       return isDead === '1' ? Number(code) : null;
     });

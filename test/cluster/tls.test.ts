@@ -38,14 +38,14 @@ class SecureCluster implements AsyncDisposable {
     this.ports = ports;
   }
 
-  /** Starts node `at` with a new certificate. `by` is the issuer, and `says` sets its fields. */
+  /** Starts node `at` with a new certificate that has the given `fields` and `issuer`. */
   start(
     at: number,
     options: readonly string[],
-    says: Partial<CertificateOptions> = {},
-    by = this.authority,
+    fields: Partial<CertificateOptions> = {},
+    issuer = this.authority,
   ): Program {
-    const { cert, key } = this.renew(at, says, by);
+    const { cert, key } = this.renew(at, fields, issuer);
     const files = (kind: string): string[] => [
       `--${kind}-cert`,
       cert,
@@ -63,9 +63,9 @@ class SecureCluster implements AsyncDisposable {
     return node;
   }
 
-  /** Writes a new certificate of node `at`. */
-  renew(at: number, says: Partial<CertificateOptions> = {}, by = this.authority) {
-    const issued = by.issue({ commonName: `n${at}`, names: [HOST], ...says });
+  /** Issues a new certificate for node `at` and writes it to the node's certificate files. */
+  renew(at: number, fields: Partial<CertificateOptions> = {}, issuer = this.authority) {
+    const issued = issuer.issue({ commonName: `n${at}`, names: [HOST], ...fields });
     return this.folder.pair(`n${at}`, issued);
   }
 
@@ -108,9 +108,9 @@ class SecureCluster implements AsyncDisposable {
 
 test('three nodes form a cluster over mutual TLS and reject untrusted certificates', async () => {
   await using cluster = new SecureCluster(await findFreePorts(10));
-  const founders = [0, 1, 2];
-  const join = founders.map((at) => cluster.address(at, 1)).join();
-  for (const at of founders) cluster.start(at, ['--bootstrap-expect', '3', '--join', join]);
+  const initialNodes = [0, 1, 2];
+  const join = initialNodes.map((at) => cluster.address(at, 1)).join();
+  for (const at of initialNodes) cluster.start(at, ['--bootstrap-expect', '3', '--join', join]);
   await Promise.all(cluster.nodes.map((node) => node.prints(/ serves https:\/\/127\.0\.0\.1:/)));
   await until('a leader', async () => {
     const { status } = await cluster.ask(0, '/readyz');
@@ -121,7 +121,7 @@ test('three nodes form a cluster over mutual TLS and reject untrusted certificat
 
   const { text } = await cluster.ask(0, '/nodes');
   const known = JSON.parse(text) as Record<string, { api_addr: string; leader: boolean }>;
-  const urls = founders.map((at) => `https://${cluster.address(at, 0)}`);
+  const urls = initialNodes.map((at) => `https://${cluster.address(at, 0)}`);
   assert.deepEqual(
     Object.values(known).map((node) => node.api_addr),
     urls,
@@ -134,7 +134,7 @@ test('three nodes form a cluster over mutual TLS and reject untrusted certificat
 
   const other = cluster.start(3, ['--join', join], {}, new Authority('stranger'));
   cluster.start(4, ['--join', join], { names: ['db9.example'] });
-  await until('both refusals', () => {
+  await until('both invalid certificates to be rejected', () => {
     const isOtherTold = /TLS: the remote certificate was issued by an untrusted/.test(other.stderr);
     const inside = cluster.nodes.slice(0, 3).map(({ stderr }) => stderr);
     const isNamed = inside.some((lines) => /for db9.example, expected 127.0.0.1/.test(lines));

@@ -58,7 +58,7 @@ async function write(node: Quorlite, sql: string): Promise<void> {
   for (const name of DATABASES) await node.database(name).execute(sql);
 }
 
-/** Forwards HTTP upgrades and nothing else; answers 502 while the node is down. */
+/** Starts a proxy that forwards only HTTP upgrade requests. It answers 502 if `target` is down. */
 async function reverseProxy(listen: string, target: string): Promise<Server> {
   const server = createServer().on('upgrade', ({ url, headers }, client) => {
     const upstream = request(`http://${target}${url}`, { headers, agent: false }).end();

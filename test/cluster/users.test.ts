@@ -17,7 +17,7 @@ import { until } from './nodes.ts';
 import { MAIN, Program, runProgram } from './program.ts';
 import { missingTmux, Terminal } from './terminal.ts';
 
-/** Sends a request to a node. `as` is `NAME:PASSWORD` or a token. */
+/** Sends a request to a node. `as` holds the credentials: `NAME:PASSWORD`, a token, or null. */
 type Ask = (
   as: string | null,
   request: string,
@@ -250,7 +250,8 @@ test('restarted nodes reject unauthorized clients, with or without a quorum', as
   const [first = ''] = cluster.urls;
   await using anonymous = connect({ nodes: [first] });
   await anonymous.batch(['CREATE TABLE secret (word TEXT)', "INSERT INTO secret VALUES ('xyzzy')"]);
-  // A node restarted without its peers sees only its database file, so write the data there.
+  // A node restarted without its peers can serve only what is in its database file. Take a
+  // snapshot, which writes the new row to that file.
   await fetch(`${first}/snapshot`, { method: 'POST' });
   await anonymous.users.add('root', { password: 'r', perms: ['all'] });
   const read = '/db/query?level=none&q=SELECT+word+FROM+secret';
@@ -311,7 +312,7 @@ async function askUntilReady(url: string): Promise<Response> {
   });
 }
 
-test('quorlite user: the commands of docs/security.md do what it says, on all nodes', async () => {
+test('quorlite user: the example commands in docs/security.md take effect on all nodes', async () => {
   await using cluster = await startCluster(3);
   const [first = '', second = '', third = ''] = cluster.urls;
   await using anonymous = connect({ nodes: [first] });

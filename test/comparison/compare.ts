@@ -8,7 +8,7 @@ export interface JsonObject {
   readonly [key: string]: Json;
 }
 
-/** The text of a number. */
+/** A JSON number, kept exactly as it was written. */
 export class NumberText {
   readonly text: string;
 
@@ -24,9 +24,12 @@ export class NumberText {
 /** One difference between the responses of quorlite and rqlite. */
 export interface Difference {
   readonly request: ApiRequest;
-  /** The location: `status`, a header name, `text`, or a JSON path with `*` for array indexes. */
+  /**
+   * Where the responses differ: `status`, a header name, `text` (a body that is not JSON),
+   * `spelling` (JSON formatting), or a JSON path with `*` for array indexes.
+   */
   readonly at: string;
-  /** The value in our response, or undefined if it is absent. */
+  /** The value in quorlite's response, or undefined if it is absent. */
   readonly ours: Json | undefined;
   readonly theirs: Json | undefined;
   /** The statement whose result differs, or null if the difference is outside the results. */
@@ -38,7 +41,10 @@ export interface Difference {
 /** JSON keys whose values vary between runs: timings and log indexes. */
 const CHANGING = new Set(['time', 'time_s', 'raft_index']);
 
-/** JSON keys that describe the node itself. Table columns may have the same names. */
+/**
+ * JSON keys that describe the node itself, so their values always differ. They are still compared
+ * inside statement results, where they are column names.
+ */
 const OWN = new Set(['addr', 'api_addr', 'version']);
 
 /** Returns the differences between two responses. */

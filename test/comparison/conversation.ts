@@ -43,7 +43,10 @@ const MALFORMED = [
   '[["SELECT ?","\\ud800"]]',
 ];
 
-/** Generates request sequence `number`, which expects an empty database at its start. */
+/**
+ * Generates a random sequence of requests, determined by `seed` and the sequence's `number`. The
+ * sequence must be run on an empty database.
+ */
 export function* conversationOf(seed: number, number: number): Generator<ApiRequest> {
   const draw = new Randomness(seed).stream(STREAM.client, number);
   const schema = schemaOf(draw);
@@ -86,7 +89,10 @@ function requestOf(draw: Draw, schema: Schema): ApiRequest {
   return dataRequest(targetOf(`/db/${kind}`, query), statements);
 }
 
-/** Generates a statement with literals or parameters, sometimes one too many or too few. */
+/**
+ * Generates a statement with literals or parameters. Sometimes it deliberately has one parameter
+ * value too many or too few.
+ */
 function statementOf(draw: Draw, make: (place: Place) => string): Statement {
   if (draw.percent(40)) return { sql: make(() => literalOf(draw)), parameters: [] };
   const named = new Map<string, string>();

@@ -7,7 +7,10 @@ export interface DifferenceClass {
   /** Explains why the responses differ. */
   readonly sentence: string;
   readonly includes: (difference: Difference) => boolean;
-  /** Set if the databases, and so all later responses, may diverge after this difference. */
+  /**
+   * Set if the two databases may hold different data after this difference, so that later responses
+   * cannot be compared.
+   */
   readonly spreads?: true;
 }
 
@@ -28,7 +31,7 @@ export function explain(differences: readonly Difference[]): readonly Explained[
   return explained;
 }
 
-/** Whether a parameter is a blob or an array, or an object with one. */
+/** Whether a parameter's JSON text contains a blob, written as an array or as `x'..'`. */
 const hasBlob = (json: string): boolean =>
   /(?:^|[^\\]":)(?:\[|"[xX]'(?:[\da-fA-F]{2})*'")/.test(json);
 
@@ -93,7 +96,7 @@ export const CLASSES: readonly DifferenceClass[] = [
   {
     name: 'empty-last-statement',
     sentence:
-      'If the SQL ends with an empty statement, rqlite omits the counts of the previous one.',
+      'If the SQL ends with an empty statement, rqlite omits last_insert_id and rows_affected.',
     includes: ({ at, statement, theirs }) =>
       /last_insert_id|rows_affected/.test(at) &&
       theirs === undefined &&
@@ -124,7 +127,7 @@ export const CLASSES: readonly DifferenceClass[] = [
   },
   {
     name: 'leader-route',
-    sentence: 'rqlite 8.26 has no route /leader yet.',
+    sentence: 'rqlite 8.26 has no /leader endpoint yet.',
     includes: ({ at, request }) => at === 'status' && request.target.startsWith('/leader'),
   },
   {
@@ -149,7 +152,7 @@ export const CLASSES: readonly DifferenceClass[] = [
     name: 'form-of-execute',
     sentence:
       'rqlite 8.26 ignores associative and blob_array for /db/execute; ' +
-      'later versions and we do not.',
+      'quorlite and later rqlite versions apply them.',
     includes: ({ at, request }) =>
       request.target.startsWith('/db/execute') &&
       /[?&](?:associative|blob_array)/.test(request.target) &&
@@ -221,7 +224,7 @@ export const CLASSES: readonly DifferenceClass[] = [
   },
   {
     name: 'head',
-    sentence: 'HEAD is GET without the body (RFC 9110); rqlite refuses it.',
+    sentence: 'We answer HEAD like GET without the body (RFC 9110); rqlite rejects HEAD.',
     includes: ({ at, request }) => at === 'status' && request.method === 'HEAD',
   },
   {
@@ -235,7 +238,8 @@ export const CLASSES: readonly DifferenceClass[] = [
   {
     name: 'blob-without-type',
     sentence:
-      'rqlite 8.26 treats a blob as text where no type is declared; later versions and we do not.',
+      'rqlite 8.26 treats a blob as text if its column has no declared type; ' +
+      'quorlite and later rqlite versions return a blob.',
     includes: ({ at, ours, theirs }) =>
       /\.types\./.test(at)
         ? ours === 'blob' && theirs === 'text'
@@ -253,8 +257,8 @@ export const CLASSES: readonly DifferenceClass[] = [
   {
     name: 'old-numbers',
     sentence:
-      'A statement that inserts nothing reports the counts of an earlier one on its connection; ' +
-      'we may have used a different connection.',
+      'A statement that inserts nothing reports the last rowid and row count of an earlier ' +
+      'statement on the same SQLite connection; quorlite may have used a different connection.',
     includes: ({ at, statement }) => {
       const sql = statement?.sql ?? '';
       const inserts = /INSERT INTO [tu]\([^)]*\) VALUES(?!.*ON CONFLICT)|REPLACE/.test(sql);

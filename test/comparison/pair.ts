@@ -15,7 +15,10 @@ const DUMPS = `
   FROM sqlite_master m JOIN pragma_table_info(m.name) c
   WHERE m.type = 'table' AND m.name NOT LIKE 'sqlite%' GROUP BY m.name ORDER BY m.name`;
 
-/** Resets the last rowid and change count, which statements that change nothing also report. */
+/**
+ * Statements that set the last rowid and the change count to the same values on both systems. A
+ * later statement that changes nothing reports these leftover values.
+ */
 const SAME_NUMBERS = [
   'CREATE TABLE IF NOT EXISTS first(id INTEGER PRIMARY KEY)',
   'REPLACE INTO first VALUES (1)',
@@ -55,7 +58,7 @@ export class Pair {
 export const CONTENT = 'content';
 
 async function clear(client: ApiClient): Promise<void> {
-  // rqlite keeps a transaction open that a client did not end.
+  // Roll back first, because rqlite keeps a transaction open if the client did not end it.
   await send(client, '/db/execute', ['ROLLBACK', ...SAME_NUMBERS]);
   const [objects = []] = await send(client, '/db/query', [OBJECTS]);
   const drops = objects

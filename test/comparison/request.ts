@@ -28,7 +28,7 @@ export interface ApiAnswer {
 const HEADERS = ['content-type', 'x-content-type-options', 'location'];
 const TIMEOUT_MS = 5_000;
 
-/** A request with statements in JSON. */
+/** Builds a POST request whose JSON body contains `statements`. */
 export function dataRequest(target: string, statements: readonly Statement[]): ApiRequest {
   const texts = statements.map(({ sql, parameters }) =>
     parameters.length === 0

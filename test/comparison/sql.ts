@@ -2,7 +2,10 @@ import type { Draw } from '../../sim/random.ts';
 import type { Schema, Table } from './tables.ts';
 import { literalOf } from './values.ts';
 
-/** Returns SQL for a value: either a literal, or a placeholder whose parameter it records. */
+/**
+ * Returns the SQL for one value: a literal or a placeholder. For a placeholder, it also adds a
+ * value to the statement's parameters.
+ */
 export type Place = () => string;
 
 /** Generates a random statement that may write. */
@@ -180,9 +183,9 @@ export function oddReadOf(draw: Draw, make: () => string): string {
 }
 
 /**
- * Generates unusual SQL for a write, such as comments or empty statements. It is not used for
- * queries: rqlite loops forever, using more and more memory, if a query ends with a comment or an
- * empty statement. It also keeps returning old data if a query leaves a transaction open.
+ * Generates unusual SQL for a write, such as comments or empty statements. Do not send this SQL as
+ * a query. rqlite loops forever, using more and more memory, if a query ends with a comment or an
+ * empty statement. rqlite also keeps returning old data if a query leaves a transaction open.
  */
 export function oddWriteOf(draw: Draw, make: () => string): string {
   switch (draw.below(10)) {

@@ -1,6 +1,6 @@
 import type { Draw } from '../../sim/random.ts';
 
-/** Integers at and around the limits of int64, of exact doubles and of times. */
+/** Edge cases: the int64 limits, an integer that a double cannot hold, and Unix timestamps. */
 const INTEGERS = [
   '0',
   '1',

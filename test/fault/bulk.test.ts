@@ -17,7 +17,7 @@ const WRITES = 2;
 
 isolatedTest({
   file: import.meta.filename,
-  name: 'R18: heartbeats are not stuck behind bulk data: no election',
+  name: 'R18: bulk data on a slow link does not delay heartbeats enough to cause an election',
   own: 'network',
   needs: `${NETWORK_NEEDS}; tc qdisc add dev v0 root tbf rate 12mbit burst 64kb latency 100ms`,
   scenario: async () => {

@@ -6,7 +6,7 @@ import { connect } from '../../src/client/index.ts';
 import { until } from '../cluster/nodes.ts';
 import { FaultCluster } from './cluster.ts';
 
-/** `TRANSACTIONS=100000` takes some minutes, and kills ten leaders. */
+/** The number of transactions. A run with `TRANSACTIONS=100000` takes a few minutes. */
 const TRANSACTIONS = Number(process.env['TRANSACTIONS'] ?? 2000);
 const KILLS = TRANSACTIONS >= 100_000 ? 10 : 3;
 const CLIENTS = 16;
@@ -98,7 +98,10 @@ class Consumer {
     }
   }
 
-  /** Asserts that exactly one row changes, which detects missing or reordered events. */
+  /**
+   * Runs `sql` on the copy and asserts that it changes exactly one row. Any other count means that
+   * an event was missing or out of order.
+   */
   #run(sql: string, values: readonly SQLInputValue[]): void {
     assert.equal(this.copy.prepare(sql).run(...values).changes, 1, sql);
   }
@@ -137,7 +140,7 @@ test('a consumer gets every change once and in order while leaders are killed', 
     if (kill <= 3) consumer.move();
   }
   await writing;
-  // One more transaction created the tables.
+  // Add one for the transaction that created the tables.
   const expected = done + 1;
   const isThere = (): true | null => (consumer.transactions >= expected ? true : null);
   await until('the last change', isThere, 60_000);

@@ -5,7 +5,7 @@ import { connect, type Quorlite } from '../../src/client/index.ts';
 import { until } from '../cluster/nodes.ts';
 import { FaultCluster } from './cluster.ts';
 
-/** `INCREMENTS=20000` takes some minutes. */
+/** The total number of increments. A run with `INCREMENTS=20000` takes a few minutes. */
 const INCREMENTS = Number(process.env['INCREMENTS'] ?? 800);
 const CLIENTS = 16;
 const KILLS = Math.max(3, Math.floor(INCREMENTS / 2000));

@@ -55,7 +55,7 @@ class WallClocks {
   }
 }
 
-/** Writes SQL's current time and returns its offset from the real time, in seconds. */
+/** Stores SQL's `now` in a row, and returns how many seconds it is ahead of the real time. */
 async function stampOffset(url: string): Promise<number> {
   const answer = await write(url, [`INSERT INTO stamps(at) VALUES (unixepoch('now'))`]);
   assert.ok(isAcknowledged(answer), answer.text);
@@ -84,7 +84,7 @@ test('D9: wall clock jumps of hours do not affect elections or writes', { skip }
   await using load = await Load.start(cluster.urls);
   const table = await write(url, ['CREATE TABLE stamps (id INTEGER PRIMARY KEY, at INTEGER)']);
   assert.ok(isAcknowledged(table), table.text);
-  assertNear(await stampOffset(url), 0, 'before');
+  assertNear(await stampOffset(url), 0, 'before the clock was changed');
 
   clocks.set(lead.at, STEP_S);
   // Confirm that the node's clock really jumped; otherwise the checks below prove nothing.
@@ -99,7 +99,8 @@ test('D9: wall clock jumps of hours do not affect elections or writes', { skip }
 
   clocks.set(lead.at, -STEP_S);
   await load.acknowledges(100);
-  // Under one leader, SQL's `now` never goes backward. It stays fixed until the clock catches up.
+  // While the leader stays the same, SQL's `now` never goes backward. It keeps its highest value
+  // until the wall clock catches up.
   assertNear(await stampOffset(url), STEP_S, 'with the clock set back');
   assert.deepEqual(await cluster.leader(), lead, 'a clock jump caused an election');
 

@@ -60,7 +60,10 @@ class SmallDisk {
     run('mount', '-o', `remount,size=${sizeMib}m`, this.#at);
   }
 
-  /** Unmounts lazily, so that the directory can be removed. The nodes are killed later. */
+  /**
+   * Unmounts the disk so that its directory can be removed. The unmount is lazy because the nodes
+   * are still running and have files open.
+   */
   [Symbol.dispose](): void {
     run('umount', '--lazy', this.#at);
   }
@@ -210,7 +213,7 @@ isolatedTest({
 
 isolatedTest({
   file,
-  name: 'L6: journals that cannot grow: writes are refused, after a restart too',
+  name: 'L6: writes are refused while the journals cannot grow, even after a restart',
   own: 'mounts',
   needs: NEEDS,
   scenario: async () => {

@@ -3,7 +3,8 @@
  * is not affected, and the changes disappear when the processes exit. Root is not required if the
  * kernel allows user namespaces.
  *
- * Such a test runs its own file a second time inside the namespaces, for that scenario only.
+ * Each test starts its own file again as a child process inside the namespaces. This inner process
+ * runs only that test's scenario.
  */
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { test } from 'node:test';
@@ -15,7 +16,7 @@ const INSIDE = 'QUORLITE_FAULT_INSIDE';
 /** The `unshare` flags to try: first as the real root, then as root of a user namespace. */
 const WAYS: readonly (readonly string[])[] = [[], ['--user', '--map-root-user']];
 
-/** The `unshare` flags per kind of test. With `mounts`, the test uses the host's network. */
+/** The `unshare` flags for each kind of test. A `mounts` test still uses the host's network. */
 const NAMESPACES = { mounts: ['--mount'], network: ['--mount', '--net'] } as const;
 
 const OUTPUT_CHARACTERS_MAX = 20_000;

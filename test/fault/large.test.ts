@@ -12,7 +12,10 @@ import { until } from '../cluster/nodes.ts';
 import { FaultCluster } from './cluster.ts';
 import { isAcknowledged, numberIn, read, write } from './sql.ts';
 
-/** `MEGABYTES=1000 node --test test/fault/large.test.ts` shows time, memory and waits. */
+/**
+ * The size of the large database. To measure duration, peak memory and write latency at scale, run
+ * `MEGABYTES=1000 node --test test/fault/large.test.ts`.
+ */
 const MEGABYTES = Number(process.env['MEGABYTES'] ?? 20);
 
 /** A pause to let the disk recover: some disks stay slow for a while after heavy writes. */
@@ -70,7 +73,7 @@ test(`${MEGABYTES} MB are loaded, saved, forked and sent to a node during writes
   })();
   const step = async (what: string, run: () => Promise<void>): Promise<void> => {
     const rested = performance.now() + REST_MS;
-    await until('the disk to rest', () => performance.now() >= rested || null, 2 * REST_MS + 1000);
+    await until('the pause to end', () => performance.now() >= rested || null, 2 * REST_MS + 1000);
     waits = [];
     const before = performance.now();
     await run();

@@ -12,7 +12,10 @@ import { isAcknowledged, numberIn, read, write } from './sql.ts';
 /** The number of database uploads to interrupt. Set `LOADS=50` for a longer run. */
 const LOADS = Number(process.env['LOADS'] ?? 8);
 
-/** A few megabytes, so that uploading and replicating the file takes a few hundred ms. */
+/**
+ * The rows per uploaded file. They make a few megabytes, so that uploading and replicating the file
+ * takes long enough to be interrupted.
+ */
 const ROWS = 20_000;
 
 /** The number of writes through each node after each restart. */
@@ -40,12 +43,12 @@ async function load(url: string, file: Buffer, signal: AbortSignal): Promise<boo
   }
 }
 
-/** Lists the temporary files that loads have left on a node. */
+/** Lists the temporary files that database uploads have left in a node's data directory. */
 function remains(directory: string): readonly string[] {
   return readdirSync(path.join(directory, 'snapshots')).filter((name) => name.includes('.tmp'));
 }
 
-/** Waits until no load is in progress and all temporary files are removed. */
+/** Waits until no database upload is in progress and all temporary files are removed. */
 async function settled(cluster: FaultCluster): Promise<void> {
   await until('temporary files to be removed', async () => {
     const response = await fetch(`${cluster.url(0)}/databases`);

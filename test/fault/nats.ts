@@ -20,7 +20,7 @@ interface StreamReader<Body> {
   };
 }
 
-/** A real NATS server, with a store that outlives its process. */
+/** A real NATS server, whose stored messages survive a restart. */
 export class NatsServer implements AsyncDisposable {
   readonly #directory = mkdtempSync(join(tmpdir(), 'quorlite-nats-'));
   readonly #port: number;

@@ -2,8 +2,9 @@
  * A virtual network for an isolated test: a bridge, and a network namespace for each node. The test
  * process is attached to the bridge and can always reach every node.
  *
- * To cut a link, the sender's neighbor table gets an unused MAC address, so packets are silently
- * dropped. This needs no firewall, works in one direction, and affects existing connections.
+ * To cut a link, the sender's ARP table maps the receiver to an unused MAC address, so packets are
+ * silently dropped. This needs no firewall, can cut a single direction, and also affects existing
+ * connections.
  */
 import path from 'node:path';
 
@@ -11,7 +12,10 @@ import type { NodeSpec } from '../../src/cli/processes.ts';
 import { QUICK_ELECTIONS } from './cluster.ts';
 import { run } from './isolated.ts';
 
-/** The `needs` commands for `isolatedTest`: they create a bridge, a namespace and a veth pair. */
+/**
+ * Shell commands that check whether this machine can create a bridge, a network namespace and a
+ * veth pair. Pass them to `isolatedTest` as `needs`.
+ */
 export const NETWORK_NEEDS: string =
   'mkdir -p /run/netns; mount -t tmpfs tmpfs /run/netns; ip link add b0 type bridge; ' +
   'ip netns add x; ip link add v0 type veth peer name e0 netns x; nsenter --net=/run/netns/x true';

@@ -56,7 +56,8 @@ isolatedTest({
       write(old, ['INSERT INTO t VALUES (2)'], 5000),
     ] as const;
     const took = await waitForStepDown(cluster, lead.at);
-    // The leader checks its quorum once per election timeout, and the first check may pass.
+    // The leader checks its quorum once per election timeout. The first check may still count
+    // replies from before the partition, so stepping down can take two timeouts.
     assert.ok(took < 2 * ELECTION_MS + SLACK_MS, `the leader took ${took} ms to step down`);
     const next = await cluster.leader(one, other);
     assert.ok(next.term > lead.term);
@@ -79,7 +80,7 @@ isolatedTest({
 
 isolatedTest({
   file,
-  name: 'E17: a leader that sends and does not receive is replaced',
+  name: 'E17: a leader that can send but cannot receive is replaced',
   own: 'network',
   needs: NETWORK_NEEDS,
   scenario: async () => {
@@ -109,7 +110,8 @@ isolatedTest({
     const { network, cluster, lead } = await startInNetwork(3);
     await using _ = cluster;
     const [bridge = -1, apart = -1] = cluster.others(lead.at);
-    // Without writes, the node's log stays up to date, so it is eligible to win an election.
+    // Nothing is written for now, so the log of the partitioned node stays up to date. An outdated
+    // log would keep that node from winning an election anyway.
     await cluster.ready();
     network.partition(lead.at, apart);
     await until('the node to lose contact with the leader', async () => {

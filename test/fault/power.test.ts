@@ -10,7 +10,7 @@ import { Load } from './load.ts';
 
 /** The size of the sparse disk image, enough for three nodes and their journals. */
 const DISK_BYTES = 512 * 1024 * 1024;
-/** A long commit interval keeps ext4 from flushing by itself during the test. */
+/** Mount options. The long commit interval keeps ext4 from flushing by itself during the test. */
 const OPTIONS = 'loop,commit=300';
 
 /** An in-memory ext4 disk image, mounted at `at`, that can simulate a power loss. */
@@ -21,7 +21,7 @@ class PowerlessDisk implements AsyncDisposable {
   #image: string;
   #losses = 0;
 
-  /** Use the static factory method instead. */
+  /** Use `PowerlessDisk.make()` instead. */
   constructor(folder: string) {
     this.#folder = folder;
     this.#images = path.join(folder, 'images');

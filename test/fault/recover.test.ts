@@ -67,7 +67,7 @@ test('recover turns one of three nodes into a joinable cluster with its data', a
   assert.deepEqual(found.members, ['n1', 'n2', 'n3']);
   const names = found.databases.map(({ name }) => name);
   assert.deepEqual(names, [null, 'main', 'shop', 'unused']);
-  assert.deepEqual(await recover(kept, '--dry-run', '--yes'), found, 'nothing was changed');
+  assert.deepEqual(await recover(kept, '--dry-run', '--yes'), found, 'a dry run changed the data');
   const { recovered } = await recover(kept, '--yes');
   assert.notEqual(recovered, null);
   assert.notEqual(recovered, found.cluster);

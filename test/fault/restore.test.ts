@@ -8,10 +8,13 @@ import { until } from '../cluster/nodes.ts';
 import { FaultCluster, loopbackSpecs, QUICK_ELECTIONS } from './cluster.ts';
 import { Load } from './load.ts';
 
-/** Compacts the log so early that a node that was down needs a snapshot. */
+/** `serve` arguments that keep the log so short that a node that was down needs a snapshot. */
 const SHORT_LOG = ['--compact-bytes', '64KiB', '--trailing-bytes', '4KiB'];
 
-/** Three nodes; one of them was killed and has missed more than the log keeps. */
+/**
+ * A cluster of three nodes. One was killed, and has missed entries that the others have since
+ * removed from their logs.
+ */
 interface Outdated extends AsyncDisposable {
   readonly cluster: FaultCluster;
   readonly load: Load;

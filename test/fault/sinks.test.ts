@@ -53,7 +53,8 @@ test('a sink receives every row in order despite sink and leader failures', asyn
   let requests = 0;
   const receiver = createServer((request, response) => {
     void text(request).then((body) => {
-      // Reject every fourth request, and report failure for some requests that were stored.
+      // Reject every fourth request. Also answer 503 to some requests after storing their rows, so
+      // that the sink sends duplicates.
       const isTaken = ++requests % 4 > 0;
       if (isTaken) for (const one of JSON.parse(body) as Transaction[]) received.take(one);
       response.statusCode = isTaken && requests % 3 > 0 ? 202 : 503;

@@ -65,8 +65,8 @@ export function isAcknowledged(answer: Answered): boolean {
 }
 
 /**
- * Sends a JSON POST, or a GET if `body` is null. Use it in loops, where `fetch` would need several
- * times more CPU.
+ * Sends a JSON POST, or a GET if `body` is null. Prefer this to `fetch` in loops, because `fetch`
+ * uses several times more CPU.
  */
 export async function send(url: string, body: string | null, timeoutMs: number): Promise<Answered> {
   const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();

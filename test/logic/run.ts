@@ -16,7 +16,7 @@ import { execute, read, type Result } from '../cluster/sql.ts';
 import { type LogicQuery, parseRecords } from './records.ts';
 import { answerOf } from './values.ts';
 
-/** Queries sent in one request. */
+/** The maximum number of queries in one request. */
 const BATCH = 200;
 
 const { positionals, values } = parseArgs({
@@ -97,7 +97,7 @@ function checkResult(name: string, query: LogicQuery, result: Result): void {
   const said = result.error === undefined ? answerOf(query, result.values ?? []) : [result.error];
   if (said.join('\n') === query.expected.join('\n')) return;
   const show = (lines: readonly string[]): string => lines.slice(0, 5).join(' | ');
-  report(name, query.line, `${query.sql}\n  gives ${show(said)}\n  not   ${show(query.expected)}`);
+  report(name, query.line, `${query.sql}\n  got  ${show(said)}\n  want ${show(query.expected)}`);
 }
 
 function report(name: string, line: number, text: string): void {

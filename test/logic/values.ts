@@ -41,7 +41,10 @@ function numberOf(value: unknown): number {
   return Number.isNaN(number) ? 0 : number;
 }
 
-/** JSON cannot distinguish 1.0 from 1, but no test file depends on SQLite's text for a REAL. */
+/**
+ * Formats a number for a text column. The REAL 1.0 becomes "1" where SQLite prints "1.0", but no
+ * test file depends on that difference.
+ */
 function realText(value: unknown): string {
   return String(value);
 }
