@@ -30,6 +30,7 @@ test('catch-up: a follower that missed 100,000 writes receives them from the log
   await using cluster = await TestCluster.start(3);
   await execute(cluster.node(0).database, ['CREATE TABLE t (id INTEGER PRIMARY KEY, v TEXT)']);
   await cluster.stop(2);
+  await cluster.leader();
   await writeRows(cluster.node(0).database, 0, 100_000);
   await cluster.open(2);
   await until('the follower to catch up', async () => {
@@ -49,6 +50,7 @@ test('catch-up: a follower whose entries were compacted away gets a snapshot', a
   });
   await execute(cluster.node(0).database, ['CREATE TABLE t (id INTEGER PRIMARY KEY, v TEXT)']);
   await cluster.stop(2);
+  await cluster.leader();
   await writeRows(cluster.node(0).database, 0, 20_000);
   const leader = await cluster.leader();
   assert.ok(cluster.node(leader).database.status().snapshotIndex > 2, 'the log was not compacted');

@@ -35,6 +35,9 @@ test('a chain head that is unaware it was replaced cannot start a transaction', 
   await ordered('cut', 'n3 n1 n2');
   const head = await cluster.node(2).databases.find('cut');
   await execute(head, ['CREATE TABLE t AS SELECT 1 AS x']);
+  // Start the worker thread for transactions now, so that it does not use up the timeout below.
+  const warmUp = workOf(['BEGIN IMMEDIATE', 'COMMIT']);
+  await head.execute({ work: warmUp, mayStayOpen: true, timeoutMs: MS, forward: true });
   const onPacket = Reflect.get(NodeHost.prototype, 'onPacket');
   function cut(this: NodeHost, from: string, packet: Packet): void {
     if (from !== 'n3' && this.self.id !== 'n3') onPacket.call(this, from, packet);

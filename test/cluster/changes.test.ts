@@ -44,11 +44,9 @@ test('changes are recorded when enabled, and can be read on every node', async (
   for (const { database: each } of [cluster.node(0), joined])
     assert.deepEqual(await entriesAfter(each, 0), [first, last]);
   assert.deepEqual(await entriesAfter(joined.database, first), [last]);
-  const [tooOld, tooNew] = [first - 2, last + 1000].map((after) =>
-    joined.database.changes({ after, timeoutMs: 0 }),
-  );
-  await assert.rejects(tooOld ?? Promise.resolve(), { code: 'not-kept', message: /any more/ });
-  await assert.rejects(tooNew ?? Promise.resolve(), { code: 'not-kept', message: /replaced/ });
+  const changesAfter = (after: number) => joined.database.changes({ after, timeoutMs: 0 });
+  await assert.rejects(changesAfter(first - 2), { code: 'not-kept', message: /any more/ });
+  await assert.rejects(changesAfter(last + 1000), { code: 'not-kept', message: /replaced/ });
   // Writes made while recording is disabled leave a gap in the changes.
   await databases.configure('main', { changes: false }, 5000);
   await execute(database, ['INSERT INTO t VALUES (3)']);

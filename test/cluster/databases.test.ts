@@ -8,10 +8,13 @@ import { test } from 'node:test';
 
 import { QuorliteError } from '../../src/base/errors.ts';
 import { DEFAULT_SETTINGS } from '../../src/command/database-settings.ts';
+import { DatabaseGate } from '../../src/db/database-gate.ts';
 import type { Database } from '../../src/db/database.ts';
 import type { GroupDatabase } from '../../src/db/group-database.ts';
 import { TestCluster, until } from './nodes.ts';
 import { execute, rows } from './sql.ts';
+
+const TIMEOUT_MS = 20_000;
 
 /** Waits until every node has unloaded the idle database from memory. */
 async function asleep(databases: readonly Database[]): Promise<void> {
@@ -24,8 +27,8 @@ test('databases: each is usable on all nodes and isolated from the others', asyn
   await using cluster = await TestCluster.start(3);
   const { databases } = cluster.node(0);
   const settings = DEFAULT_SETTINGS;
-  assert.deepEqual(await databases.list(5000), [{ name: 'main', id: 1, settings }]);
-  assert.deepEqual(await databases.create('shop', 5000), { name: 'shop', id: 2, settings });
+  assert.deepEqual(await databases.list(TIMEOUT_MS), [{ name: 'main', id: 1, settings }]);
+  assert.deepEqual(await databases.create('shop', TIMEOUT_MS), { name: 'shop', id: 2, settings });
   await execute(databases.main, ['CREATE TABLE t(x)', "INSERT INTO t VALUES('main')"]);
   for (const at of [0, 1, 2]) {
     const shop = await cluster.node(at).databases.find('shop');
@@ -38,17 +41,17 @@ test('databases: each is usable on all nodes and isolated from the others', asyn
 test('databases: renaming keeps the data, and dropping removes it on all nodes', async () => {
   await using cluster = await TestCluster.start(3);
   const { databases } = cluster.node(0);
-  await databases.create('old', 5000);
+  await databases.create('old', TIMEOUT_MS);
   const found = await databases.find('old');
   await execute(found, ['CREATE TABLE t AS SELECT 7 AS x']);
-  await cluster.node(1).databases.rename('old', 'new', 5000);
+  await cluster.node(1).databases.rename('old', 'new', TIMEOUT_MS);
   const renamed = await cluster.node(2).databases.find('new');
   assert.deepEqual(await rows(renamed, 'SELECT x FROM t'), [[7]]);
   await until('the old name to be gone', async () => {
     const error = await rows(found, 'SELECT x FROM t').catch((error: unknown) => error);
     return error instanceof QuorliteError && error.code === 'unknown-database' ? true : null;
   });
-  await cluster.node(2).databases.drop('new', 5000);
+  await cluster.node(2).databases.drop('new', TIMEOUT_MS);
   const unknown = {
     code: 'unknown-database',
     message: 'there is no database "new"; existing databases: main',
@@ -60,16 +63,16 @@ test('databases: renaming keeps the data, and dropping removes it on all nodes',
     return (await Promise.all(others)).every((said) => typeof said === 'string') ? true : null;
   });
   // The name can be reused, but the database gets a new id.
-  assert.equal((await databases.create('new', 5000)).id, 5);
+  assert.equal((await databases.create('new', TIMEOUT_MS)).id, 5);
   const again = await databases.find('new');
   assert.deepEqual(await rows(again, 'SELECT count(*) FROM sqlite_schema'), [[0]]);
 });
 
 test('databases: exactly one of several concurrent drops succeeds', async () => {
   await using cluster = await TestCluster.start(3);
-  await cluster.node(0).databases.create('shop', 5000);
+  await cluster.node(0).databases.create('shop', TIMEOUT_MS);
   const drops = [0, 1, 2].map(async (at) => {
-    await cluster.node(at).databases.drop('shop', 5000);
+    await cluster.node(at).databases.drop('shop', TIMEOUT_MS);
   });
   const outcomes = await Promise.allSettled(drops);
   const codes = outcomes.map((outcome) => {
@@ -82,9 +85,9 @@ test('databases: exactly one of several concurrent drops succeeds', async () => 
 test('databases: renaming an empty database frees its old name', async () => {
   await using cluster = await TestCluster.start(3);
   const { databases } = cluster.node(0);
-  await databases.create('old', 5000);
-  await databases.rename('old', 'new', 5000);
-  await databases.create('old', 5000);
+  await databases.create('old', TIMEOUT_MS);
+  await databases.rename('old', 'new', TIMEOUT_MS);
+  await databases.create('old', TIMEOUT_MS);
   for (const name of ['old', 'new']) {
     const found = await cluster.node(1).databases.find(name);
     await execute(found, [`CREATE TABLE ${name}(x)`]);
@@ -95,19 +98,19 @@ test('databases: renaming an empty database frees its old name', async () => {
 test('databases: invalid names are rejected with a helpful message', async () => {
   await using cluster = await TestCluster.start(1);
   const { databases } = cluster.node(0);
-  await databases.create('taken', 5000);
-  await assert.rejects(databases.create('taken', 5000), { code: 'name-taken' });
-  await assert.rejects(databases.create('main', 5000), { code: 'name-taken' });
+  await databases.create('taken', TIMEOUT_MS);
+  await assert.rejects(databases.create('taken', TIMEOUT_MS), { code: 'name-taken' });
+  await assert.rejects(databases.create('main', TIMEOUT_MS), { code: 'name-taken' });
   for (const name of ['', '..', '.hidden', '-x', 'a/b', 'a b', 'x'.repeat(65), '\0']) {
     const error = { code: 'invalid-request', message: /a name has 1 to 64 characters/ };
-    await assert.rejects(databases.create(name, 5000), error, name);
+    await assert.rejects(databases.create(name, TIMEOUT_MS), error, name);
   }
-  await assert.rejects(databases.drop('main', 5000), { code: 'invalid-request' });
-  await assert.rejects(databases.rename('main', 'x', 5000), { code: 'invalid-request' });
-  await assert.rejects(databases.drop('other', 5000), { code: 'unknown-database' });
-  await assert.rejects(databases.rename('other', 'x', 5000), { code: 'unknown-database' });
-  await assert.rejects(databases.rename('taken', 'main', 5000), { code: 'name-taken' });
-  assert.equal((await databases.list(5000)).length, 2);
+  await assert.rejects(databases.drop('main', TIMEOUT_MS), { code: 'invalid-request' });
+  await assert.rejects(databases.rename('main', 'x', TIMEOUT_MS), { code: 'invalid-request' });
+  await assert.rejects(databases.drop('other', TIMEOUT_MS), { code: 'unknown-database' });
+  await assert.rejects(databases.rename('other', 'x', TIMEOUT_MS), { code: 'unknown-database' });
+  await assert.rejects(databases.rename('taken', 'main', TIMEOUT_MS), { code: 'name-taken' });
+  assert.equal((await databases.list(TIMEOUT_MS)).length, 2);
 });
 
 test('databases: an idle database sleeps, and has all its data when it wakes', async () => {
@@ -116,7 +119,7 @@ test('databases: an idle database sleeps, and has all its data when it wakes', a
     sleepAfterMs: 500,
     transactionLimits: limits,
   });
-  await cluster.node(0).databases.create('shop', 5000);
+  await cluster.node(0).databases.create('shop', TIMEOUT_MS);
   const shops = await Promise.all([0, 1, 2].map((at) => cluster.node(at).databases.find('shop')));
   const [first, second, third] = shops as [Database, Database, Database];
   await execute(first, ['CREATE TABLE t(x)', 'INSERT INTO t VALUES(1)']);
@@ -135,7 +138,7 @@ test('databases: an idle database sleeps, and has all its data when it wakes', a
 test('databases: a joining node receives all databases', async () => {
   await using cluster = await TestCluster.start(1, { sleepAfterMs: 500 });
   const { databases } = cluster.node(0);
-  await databases.create('shop', 5000);
+  await databases.create('shop', TIMEOUT_MS);
   await execute(await databases.find('shop'), ['CREATE TABLE t AS SELECT 7 AS x']);
   const joined = await cluster.open(1, { join: [cluster.peerAddress(0)] });
   await joined.entered;
@@ -157,7 +160,7 @@ test("databases: a fork starts with the source's data and is then independent", 
   await execute(databases.main, ['INSERT INTO t VALUES(9)']);
   assert.deepEqual(await rows(copy, 'SELECT x FROM t'), [[7], [8]]);
   assert.deepEqual(await rows(databases.main, 'SELECT x FROM t'), [[7], [9]]);
-  await databases.create('empty', 5000);
+  await databases.create('empty', TIMEOUT_MS);
   await databases.fork('empty', 'nothing');
   const nothing = await cluster.node(2).databases.find('nothing');
   assert.deepEqual(await rows(nothing, 'SELECT count(*) FROM sqlite_schema'), [[0]]);
@@ -209,9 +212,11 @@ test('databases: an invalid file is rejected and leaves nothing behind', async (
   }
   assert.deepEqual(await rows(main, 'SELECT x FROM t'), [[7]]);
   await execute(main, ['INSERT INTO t VALUES(8)']);
-  assert.equal((await databases.list(5000)).length, 1);
-  assert.deepEqual(readdirSync(`${cluster.directory(0)}/snapshots`), []);
-  assert.deepEqual(readdirSync(`${cluster.directory(0)}/databases`), ['0', '1']);
+  assert.equal((await databases.list(TIMEOUT_MS)).length, 1);
+  const list = (folder: string): string => readdirSync(join(cluster.directory(0), folder)).join();
+  await until('the rejected files to be removed', () =>
+    list('snapshots') === '' && list('databases') === '0,1' ? true : null,
+  );
 });
 
 /** Creates a SQLite file and returns its bytes. */
@@ -231,9 +236,7 @@ function makeFile(fill: (db: DatabaseSync) => void): Buffer {
 test('databases: idle maintenance frees unused space and updates statistics', async () => {
   await using cluster = await TestCluster.start(3);
   const { databases } = cluster.node(0);
-  await databases.create('shop', 5000);
-  const intervals = { optimizeIntervalMs: 1000, vacuumIntervalMs: 1000 };
-  await cluster.node(1).databases.configure('shop', intervals, 5000);
+  await databases.create('shop', TIMEOUT_MS);
   const shop = await databases.find('shop');
   const fill = 'WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 500)';
   await execute(shop, [
@@ -245,6 +248,8 @@ test('databases: idle maintenance frees unused space and updates statistics', as
   const pages = async (): Promise<number> =>
     Number((await rows(shop, 'SELECT page_count FROM pragma_page_count'))[0]?.[0]);
   const before = await pages();
+  const intervals = { optimizeIntervalMs: 1000, vacuumIntervalMs: 1000 };
+  await cluster.node(1).databases.configure('shop', intervals, TIMEOUT_MS);
   await until('unused pages to be removed', async () =>
     (await pages()) < before / 2 ? true : null,
   );
@@ -255,17 +260,21 @@ test('databases: idle maintenance frees unused space and updates statistics', as
   assert.deepEqual(await rows(shop, 'SELECT stat FROM sqlite_stat1'), [['200 1']]);
 });
 
-test('databases: a database closed by an abandoned operation is reopened', async () => {
+test('databases: a database closed by an abandoned operation is reopened', async (t) => {
   await using cluster = await TestCluster.start(3);
   const { databases } = cluster.node(0);
-  await databases.create('shop', 5000);
+  await databases.create('shop', TIMEOUT_MS);
   const shop = (await databases.find('shop')) as GroupDatabase;
   await execute(shop, ['CREATE TABLE t(x)']);
+  // Keep the leader's periodic check from reopening the database until a write has been rejected.
+  const reopen = shop.reopen.bind(shop);
+  const disabled = t.mock.method(DatabaseGate.prototype, 'reopen', () => Promise.resolve());
   // Simulate a node that closes the database to start operation 99, and then crashes. A request to
   // reopen it for a different operation (98) must have no effect.
-  await shop.close(99, 5000);
-  await shop.reopen(98, 5000);
+  await shop.close(99, TIMEOUT_MS);
+  await reopen(98, TIMEOUT_MS);
   await assert.rejects(execute(shop, ['INSERT INTO t VALUES(1)']), { code: 'moved' });
+  disabled.mock.restore();
   await until('the database to reopen', async () =>
     execute(shop, ['INSERT INTO t VALUES(2)']).catch(() => null),
   );

@@ -160,6 +160,7 @@ test('A6: every node rejects a request over a limit, and accepts one just below'
   const half = '\uD800'.repeat(WORK_BYTES_MAX / 2);
   for (const at of [0, 1, 2]) {
     const { database } = cluster.node(at);
+    await database.caughtUp(20_000);
     const before = database.status().lastIndex;
     await assert.rejects(execute(database, [[insert, half]]), { code: 'too-large' });
     await assert.rejects(rows(database, ['SELECT ?', half]), { code: 'too-large' });

@@ -112,7 +112,7 @@ test('http: a real node returns results in the documented formats', async (t) =>
     [false, true, false, false],
     JSON.stringify(queued),
   );
-  const rows = await ask(base, '/db/query?q=SELECT%20x%20FROM%20dumped');
+  const rows = await ask(base, '/db/query?q=SELECT%20x%20FROM%20dumped%20ORDER%20BY%20x');
   assert.match(rows.text, /"values":\[\[1\],\[3\],\[4\]\]/);
   const heap = await ask(base, '/debug/pprof/heap', null);
   assert('snapshot' in (JSON.parse(heap.text) as object));

@@ -93,6 +93,7 @@ test('L2: a flipped byte in an acknowledged entry is repaired by the others', as
     await execute(cluster.node(0).database, [['INSERT INTO t VALUES(?)', `${word} of all`]]);
   }
   const follower = ((await cluster.leader()) + 1) % 3;
+  await cluster.node(follower).database.caughtUp(20_000);
   await cluster.stop(follower);
   await flipByte(join(cluster.directory(follower), 'journal'), 'NEEDLE of all');
   const node = await cluster.open(follower);

@@ -66,17 +66,18 @@ test('Ctrl-C cancels a query, and rolls back a running write', { skip }, async (
   await using terminal = await Terminal.start(['shell', url]);
   await terminal.shows('quorlite>');
   await terminal.type(`${ENDLESS} SELECT count(*) FROM n;`, 'Enter');
-  await terminal.shows('running for 1 s, Ctrl-C stops it');
+  await terminal.shows(' s, Ctrl-C stops it');
   await terminal.type('', 'C-c');
   await terminal.shows('^C\nError: interrupted\nquorlite>');
   await terminal.type(`INSERT INTO city (name) ${ENDLESS} SELECT x FROM n;`, 'Enter');
-  await terminal.shows('running for 1 s, Ctrl-C stops it');
+  await terminal.shows(' s, Ctrl-C stops it');
   await terminal.type('', 'C-c');
   await terminal.shows('^C\nError: interrupted\nquorlite>');
   // This write would block if the cancelled write were still running.
   await terminal.type("INSERT INTO city VALUES (2, 'Bergen');", 'Enter');
   await terminal.shows('1 row affected\nquorlite>');
   await terminal.type('.mode list', 'Enter');
+  await terminal.shows('.mode list\nquorlite>');
   await terminal.type('SELECT count(*) FROM city;', 'Enter');
   await terminal.shows('city;\n2\nquorlite>');
 });

@@ -250,6 +250,7 @@ test('restarted nodes reject unauthorized clients, with or without a quorum', as
   const [first = ''] = cluster.urls;
   await using anonymous = connect({ nodes: [first] });
   await anonymous.batch(['CREATE TABLE secret (word TEXT)', "INSERT INTO secret VALUES ('xyzzy')"]);
+  assert.equal((await fetch(`${first}/readyz?sync`)).status, 200);
   // A node restarted without its peers can serve only what is in its database file. Take a
   // snapshot, which writes the new row to that file.
   await fetch(`${first}/snapshot`, { method: 'POST' });
@@ -377,11 +378,13 @@ const skip = missing !== null && (process.env['CI'] ?? '') === '' ? missing : fa
 test('quorlite user: passwords typed in a terminal are not echoed', { skip }, async () => {
   await using cluster = await startCluster(1);
   const [url = ''] = cluster.urls;
-  const add = async (...typed: readonly string[]): Promise<string> => {
+  const add = async (password: string, repeated: string): Promise<string> => {
     const args = ['user', 'add', 'root', '--allow', 'all', '--url', url];
     await using terminal = await Terminal.start(args);
     await terminal.shows('New password of root:');
-    for (const line of typed) await terminal.type(line, 'Enter');
+    await terminal.type(password, 'Enter');
+    await terminal.shows('Once more:');
+    await terminal.type(repeated, 'Enter');
     await terminal.ended();
     return await terminal.screen();
   };

@@ -40,12 +40,12 @@ test('clients can use a witness, which has no data', async () => {
     message: RegExp(`Ask ${leader?.id} .${leader?.clientAddress}`),
   };
   await assert.rejects(witness.database.backup(BACKUP), refusal);
-  for (const change of [
+  const changes = [
     witness.databases.fork('second', 'third'),
     witness.databases.rename('second', 'third', 5000),
     witness.databases.drop('second', 5000),
-  ])
-    await assert.rejects(change, refusal);
+  ];
+  await Promise.all(changes.map((change) => assert.rejects(change, refusal)));
   await cluster.node(0).databases.fork('second', 'third');
   await requireEqual(witness.database);
   const { nodes } = await witness.database.verify({ timeoutMs: 5000, full: false });
@@ -110,6 +110,7 @@ test('a witness cannot change its role or bootstrap a cluster', async () => {
 test('quorlite recover on a witness restores a database from its complete log', async () => {
   await using cluster = await withWitness();
   await execute(cluster.node(2).database, ['CREATE TABLE t (a)', 'INSERT INTO t VALUES (1)']);
+  await cluster.node(2).database.caughtUp(20_000);
   await Promise.all([0, 1, 2].map((at) => cluster.stop(at)));
   const survivor = await openSurvivor(cluster.directory(2), silentLogger);
   assert.ok(survivor.databases.every(({ isUnusable }) => !isUnusable));
