@@ -57,6 +57,8 @@ class Consumer {
         const { signal } = this.#connection;
         const headers = { 'Last-Event-ID': this.#lastId };
         const { body, status } = await fetch(url, { headers, signal });
+        // A restarted node answers 503 until it is ready. Try the next node.
+        if (status === 503) continue;
         assert.equal(status, 200);
         this.connections++;
         const decoder = new TextDecoder();

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 
@@ -47,7 +47,10 @@ class WallClocks {
 
   /** Sets a node's wall clock to the real time plus `offsetS` seconds. */
   set(at: number, offsetS: number): void {
-    writeFileSync(this.#file(at), `${offsetS < 0 ? '' : '+'}${offsetS}`);
+    // Replace the file atomically, because the node reads it whenever it looks at the clock.
+    const next = `${this.#file(at)}.next`;
+    writeFileSync(next, `${offsetS < 0 ? '' : '+'}${offsetS}`);
+    renameSync(next, this.#file(at));
   }
 
   #file(at: number): string {

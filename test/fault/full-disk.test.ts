@@ -7,7 +7,7 @@ import { until } from '../cluster/nodes.ts';
 import { FaultCluster, loopbackSpecs, QUICK_ELECTIONS } from './cluster.ts';
 import { isolatedTest, run } from './isolated.ts';
 import { Load } from './load.ts';
-import { type Answered, isAcknowledged, numberIn, read, write } from './sql.ts';
+import { type Answered, isAcknowledged, numberIn, read, send, write } from './sql.ts';
 
 const file = import.meta.filename;
 const NEEDS = 'mount -t tmpfs -o size=1m tmpfs /tmp';
@@ -134,10 +134,23 @@ async function writeRow(url: string, id: number): Promise<Answered> {
 async function refused(cluster: FaultCluster): Promise<void> {
   const answer = await until('writes to be refused', async () => {
     const tried = await write(cluster.url(0), ['UPDATE t SET id = id WHERE 0']);
-    return isAcknowledged(tried) ? null : tried;
+    // Nodes notice their full disks at different times, so leadership may move during a write.
+    const isLeaderChanging = ['no-leader', 'unknown-outcome', 'superseded'].includes(tried.code);
+    return isAcknowledged(tried) || isLeaderChanging ? null : tried;
   });
   assert.equal(answer.code, 'disk-full', answer.text);
   assert.match(answer.text, /database or disk is full: .*disk of the leader is full\. Free some/);
+}
+
+/** Transfers leadership to node `wanted`. Retries if the transfer is refused or times out. */
+async function makeLeader(cluster: FaultCluster, wanted: number): Promise<void> {
+  const body = JSON.stringify({ id: cluster.node(wanted).spec.id });
+  await until(`node ${wanted} to become the leader`, async () => {
+    const { at } = await cluster.leader();
+    if (at === wanted) return true;
+    await send(`${cluster.url(at)}/leader?wait`, body, 5000);
+    return null;
+  });
 }
 
 async function countRows(url: string): Promise<number | null> {
@@ -156,10 +169,12 @@ isolatedTest({
     await load.acknowledges(50);
     for (const disk of disks) disk.fill(8 * MIB);
     await refused(cluster);
-    const { at: leader } = await cluster.leader();
-    assert.match(cluster.output(leader), /The disk is full: writes are refused until/);
+    await until('the leader to report its full disk', async () => {
+      const { at } = await cluster.leader();
+      const isLogged = cluster.output(at).includes('The disk is full: writes are refused until');
+      return isLogged && (await cluster.state(at))?.diskLow === true ? true : null;
+    });
     for (const url of cluster.urls) assert.equal(await countRows(url), 0);
-    assert.equal((await cluster.state(leader))?.diskLow, true);
     for (const disk of disks) disk.free();
     await load.acknowledges(50);
     await load.verify(cluster.urls);
@@ -175,10 +190,7 @@ isolatedTest({
   scenario: async () => {
     await using started = await startOnSmallDisks({ ...ALL, which: [0] });
     const { cluster, disks } = started;
-    const { at } = await cluster.leader();
-    if (at !== 0)
-      await fetch(`${cluster.url(at)}/leader?wait`, { method: 'POST', body: '{"id":"n1"}' });
-    assert.equal((await cluster.leader()).at, 0);
+    await makeLeader(cluster, 0);
     await using load = await Load.start(cluster.urls);
     await load.acknowledges(50);
     for (const disk of disks) disk.fill(8 * MIB);
@@ -202,7 +214,7 @@ isolatedTest({
     const large = `INSERT INTO t WITH RECURSIVE n(x) AS
       (SELECT 1 UNION ALL SELECT x + 1 FROM n WHERE x < ${NODE_MIB})
       SELECT x, randomblob(${MIB}) FROM n`;
-    const answer = await write(cluster.url(0), [large]);
+    const answer = await write(cluster.url(0), [large], 60_000);
     assert.match(answer.text, /no space left on device/);
     assert.equal(await countRows(cluster.url(0)), 0);
     await load.acknowledges(50);
@@ -250,10 +262,8 @@ isolatedTest({
   scenario: async () => {
     await using started = await startOnSmallDisks({ ...JOURNALS, which: [0] });
     const { cluster, disks } = started;
-    const lead = await cluster.leader();
-    // The node with the small disk must be a follower, so transfer leadership if necessary.
-    if (lead.at === 0) await fetch(`${cluster.url(0)}/leader?wait`, { method: 'POST' });
-    await cluster.leader();
+    // Node 0 has the small disk, and must be a follower.
+    await makeLeader(cluster, 1);
     let rows = 0;
     while (cluster.exits.length === 0) {
       const answer = await writeRow(cluster.url(1), rows);

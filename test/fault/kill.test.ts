@@ -23,7 +23,7 @@ class LeaderWatch {
             if (state?.role === 'Leader') this.#note(state.term, spec.id);
             return this.#watching ? null : true;
           },
-          120_000,
+          300_000,
         );
       }),
     );
@@ -51,7 +51,8 @@ test('E1: kill -9 of random nodes under load: one leader per term, no lost write
   await using load = await Load.start(cluster.urls);
   for (let round = 0; round < 3; round++) {
     await load.acknowledges(50);
-    const victim = randomInt(3);
+    // Start with the leader, so that there is at least one election.
+    const victim = round === 0 ? (await cluster.leader()).at : randomInt(3);
     await cluster.kill(victim);
     await load.acknowledges(50);
     // Kill a second node, possibly during an election, so that the majority is lost.

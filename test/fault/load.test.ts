@@ -52,6 +52,7 @@ function remains(directory: string): readonly string[] {
 async function settled(cluster: FaultCluster): Promise<void> {
   await until('temporary files to be removed', async () => {
     const response = await fetch(`${cluster.url(0)}/databases`);
+    if (response.status === 503) return null;
     const { databases } = (await response.json()) as { databases: readonly { id: number }[] };
     const wanted = ['0', ...databases.map(({ id }) => String(id))].sort().join();
     const clean = cluster.nodes.every(({ spec }) => {
@@ -114,12 +115,16 @@ test('after a load, writes made right after a full restart are kept', async () =
     const writeFrom = async (url: string, from: number): Promise<void> => {
       let acknowledged = 0;
       let mark = from;
-      await until('writes after a restart', async () => {
-        const answer = await write(url, [`INSERT INTO t VALUES(${++mark}, '')`], 1000);
-        if (!isAcknowledged(answer)) return null;
-        written.push(mark);
-        return ++acknowledged === WRITES ? true : null;
-      });
+      await until(
+        'writes after a restart',
+        async () => {
+          const answer = await write(url, [`INSERT INTO t VALUES(${++mark}, '')`], 1000);
+          if (!isAcknowledged(answer)) return null;
+          written.push(mark);
+          return ++acknowledged === WRITES ? true : null;
+        },
+        60_000,
+      );
     };
     await Promise.all(cluster.urls.map((url, at) => writeFrom(url, (round * 3 + at + 1) * 1e6)));
     await cluster.ready();

@@ -80,13 +80,18 @@ test('a sink receives every row in order despite sink and leader failures', asyn
   await received.has(ROWS);
   received.requireAll();
   assert.ok(received.repeated > 0);
-  const { at } = await cluster.leader();
-  const status = await until('the status', async () => {
+  const status = await until('the leader to report the unreachable sink', async () => {
+    const { at } = await cluster.leader();
     const answer = await fetch(`${cluster.url(at)}/status?key=sinks`);
     const sinks = (await answer.json()) as Record<string, Record<string, unknown>>;
-    return sinks['main.dead']?.['failures'] === 0 ? null : sinks;
+    return Number(sinks['main.dead']?.['failures']) > 0 ? sinks : null;
   });
   assert.match(String(status['main.dead']?.['error']), /ECONNREFUSED/);
+  await until('the sink files to have all rows', () => countRowsInFiles(cluster) === ROWS || null);
+});
+
+/** Counts the distinct rows that the file sink has written, across all nodes. */
+function countRowsInFiles(cluster: FaultCluster): number {
   const inFiles = new Received();
   for (const { spec } of cluster.nodes) {
     const path = join(cluster.directory, spec.id, 'sinks', 'rows.jsonl');
@@ -97,8 +102,8 @@ test('a sink receives every row in order despite sink and leader failures', asyn
       // A node that was never the leader has no sink file.
     }
   }
-  assert.deepEqual(new Set(inFiles.rows).size, ROWS);
-});
+  return new Set(inFiles.rows).size;
+}
 
 test('NATS JetStream receives every row once, even across an outage', async () => {
   await using nats = await NatsServer.start();
