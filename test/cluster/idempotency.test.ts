@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { FaultCluster } from '../fault/cluster.ts';
+import { FaultCluster, stableSpecs } from '../fault/cluster.ts';
 
 interface Answer {
   readonly status: number;
@@ -23,7 +23,7 @@ async function post(url: string, body: unknown, key: string): Promise<Answer> {
 }
 
 test('a write retried with its Idempotency-Key gets the same response on any node', async () => {
-  await using cluster = await FaultCluster.start();
+  await using cluster = await FaultCluster.start(stableSpecs);
   const { at: leader } = await cluster.leader();
   const execute = (at: number, sql: string, key: string): Promise<Answer> =>
     post(`${cluster.url(at)}/db/execute`, [sql], key);
@@ -57,7 +57,7 @@ test('a write retried with its Idempotency-Key gets the same response on any nod
 });
 
 test('a COMMIT retried with its Idempotency-Key gets the same response on any node', async () => {
-  await using cluster = await FaultCluster.start();
+  await using cluster = await FaultCluster.start(stableSpecs);
   const { at: leader } = await cluster.leader();
   const others = cluster.others(leader);
   const send = (at: number, baton: string | null, sql: readonly string[], key: string) => {

@@ -44,7 +44,7 @@ test('a node counts joins of new nodes and rejoins of members', async () => {
 });
 
 test('a node counts a member that rejoins while there is no leader', async () => {
-  await using cluster = await TestCluster.start(1);
+  await using cluster = await TestCluster.start(1, { electionTimeoutMs: 1000 });
   await join(cluster, 1);
   await cluster.stop(1);
   await until('the leader to step down', () =>

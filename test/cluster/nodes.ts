@@ -63,7 +63,9 @@ export class TestCluster implements AsyncDisposable {
       clusterSecret: null,
       peerTls: null,
       functions: null,
-      electionTimeoutMs: 1000,
+      // A long timeout keeps a busy machine from causing elections. Stopping the leader still
+      // causes one at once, because its connections close.
+      electionTimeoutMs: 3000,
       heartbeatIntervalMs: 100,
       readWorkers: 1,
       writeTimeoutMs: 30_000,

@@ -110,7 +110,8 @@ test('three nodes form a cluster over mutual TLS and reject untrusted certificat
   await using cluster = new SecureCluster(await findFreePorts(10));
   const initialNodes = [0, 1, 2];
   const join = initialNodes.map((at) => cluster.address(at, 1)).join();
-  for (const at of initialNodes) cluster.start(at, ['--bootstrap-expect', '3', '--join', join]);
+  for (const at of initialNodes)
+    cluster.start(at, ['--bootstrap-expect', '3', '--join', join, '--election-timeout', '3s']);
   await Promise.all(cluster.nodes.map((node) => node.prints(/ serves https:\/\/127\.0\.0\.1:/)));
   await until('a leader', async () => {
     const { status } = await cluster.ask(0, '/readyz');

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 
 import { silentLogger } from '../../src/base/logger.ts';
 import { openSurvivor } from '../../src/catalog/survivor.ts';
-import { TestCluster, until } from './nodes.ts';
+import { TestCluster, type TestOptions, until } from './nodes.ts';
 import { execute, requireEqual, rows } from './sql.ts';
 
 const BACKUP = {
@@ -14,8 +14,8 @@ const BACKUP = {
 } as const;
 
 /** Starts two data nodes (0 and 1) and a voting witness (2). */
-async function withWitness(): Promise<TestCluster> {
-  const cluster = await TestCluster.start(2);
+async function withWitness(options: TestOptions = {}): Promise<TestCluster> {
+  const cluster = await TestCluster.start(2, options);
   const join = [0, 1].map((at) => cluster.peerAddress(at));
   const { database, entered } = await cluster.open(2, { join, role: 'witness' });
   await entered;
@@ -73,7 +73,7 @@ test('two data nodes and a witness survive the loss of either data node', async 
 });
 
 test('a witness cannot serve requests without a data node', async () => {
-  await using cluster = await withWitness();
+  await using cluster = await withWitness({ electionTimeoutMs: 1000 });
   await execute(cluster.node(2).database, ['CREATE TABLE t (a)']);
   await Promise.all([0, 1].map((at) => cluster.stop(at)));
   const { database } = cluster.node(2);

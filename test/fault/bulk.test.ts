@@ -6,12 +6,12 @@ import { isolatedTest } from './isolated.ts';
 import { Network, NETWORK_NEEDS } from './network.ts';
 import { isAcknowledged, numberIn, read, write } from './sql.ts';
 
-const ELECTION_MS = 600;
+const ELECTION_MS = 1000;
 /**
  * At this link speed, one write takes several election timeouts, so a heartbeat queued behind it
  * would arrive too late. The CPUs stay mostly idle, so the link is the only bottleneck.
  */
-const MEGABITS = 12;
+const MEGABITS = 7;
 const BLOB_BYTES = 4 * 1024 * 1024;
 const WRITES = 2;
 
@@ -33,7 +33,7 @@ isolatedTest({
     const text = randomBytes((BLOB_BYTES * 3) / 4).toString('base64');
     const startedMs = performance.now();
     for (let id = 0; id < WRITES; id++) {
-      const answer = await write(url, [`INSERT INTO bulk VALUES (${id}, '${text}')`]);
+      const answer = await write(url, [`INSERT INTO bulk VALUES (${id}, '${text}')`], 30_000);
       assert.ok(isAcknowledged(answer), answer.text);
     }
     const eachMs = (performance.now() - startedMs) / WRITES;

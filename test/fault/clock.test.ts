@@ -4,7 +4,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 
 import { until } from '../cluster/nodes.ts';
-import { FaultCluster, loopbackSpecs } from './cluster.ts';
+import { FaultCluster, stableSpecs } from './cluster.ts';
 import { Load } from './load.ts';
 import { isAcknowledged, numberIn, read, write } from './sql.ts';
 
@@ -77,7 +77,7 @@ test('D9: wall clock jumps of hours do not affect elections or writes', { skip }
   let wallClocks: WallClocks | null = null;
   await using cluster = await FaultCluster.start(async (directory) => {
     wallClocks = new WallClocks(directory, library ?? '');
-    const specs = await loopbackSpecs(directory);
+    const specs = await stableSpecs(directory);
     return specs.map((spec, at) => ({ ...spec, prefix: wallClocks?.prefix(at) ?? [] }));
   });
   assert.ok(wallClocks !== null);

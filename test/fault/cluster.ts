@@ -20,15 +20,23 @@ process.env['NODE_COMPILE_CACHE'] ??= path.join(
   '../../node_modules/.cache/quorlite-test',
 );
 
-/** An election timeout that is short enough for tests but tolerates a busy machine. */
-export const ELECTION_MS = 500;
-
-/** The `serve` arguments that set the election timeout to `ELECTION_MS`. */
+/** `serve` arguments for a short election timeout. A busy machine may cause extra elections. */
 export const QUICK_ELECTIONS: readonly string[] = [
+  '--election-timeout',
+  '500ms',
+  '--heartbeat',
+  '50ms',
+];
+
+/** An election timeout that is longer than the usual stalls of a process on a busy machine. */
+export const ELECTION_MS = 1500;
+
+/** `serve` arguments for tests that fail if the leader changes unexpectedly. */
+export const STABLE_LEADER: readonly string[] = [
   '--election-timeout',
   `${ELECTION_MS}ms`,
   '--heartbeat',
-  `${ELECTION_MS / 10}ms`,
+  '50ms',
 ];
 
 const ANSWER_MS = 2000;
@@ -182,6 +190,11 @@ export async function loopbackSpecs(
   args: readonly string[] = QUICK_ELECTIONS,
 ): Promise<readonly NodeSpec[]> {
   return localCluster({ directory, ports: await findFreePorts(6), args });
+}
+
+/** Returns the specs of three loopback nodes whose leader survives short stalls of the machine. */
+export function stableSpecs(directory: string): Promise<readonly NodeSpec[]> {
+  return loopbackSpecs(directory, STABLE_LEADER);
 }
 
 /** Returns the state that the node reports, or null if it does not respond. */

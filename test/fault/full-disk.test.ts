@@ -4,7 +4,7 @@ import { closeSync, cpSync, mkdirSync, openSync, renameSync, rmSync, writeSync }
 import path from 'node:path';
 
 import { until } from '../cluster/nodes.ts';
-import { FaultCluster, loopbackSpecs, QUICK_ELECTIONS } from './cluster.ts';
+import { FaultCluster, loopbackSpecs, STABLE_LEADER } from './cluster.ts';
 import { isolatedTest, run } from './isolated.ts';
 import { Load } from './load.ts';
 import { type Answered, isAcknowledged, numberIn, read, send, write } from './sql.ts';
@@ -100,7 +100,7 @@ async function startOnSmallDisks(small: SmallDisks): Promise<SmallCluster> {
   await using undo = new AsyncDisposableStack();
   const cluster = undo.use(
     await FaultCluster.start((directory) =>
-      loopbackSpecs(directory, [...QUICK_ELECTIONS, '--log-level', 'info', ...options]),
+      loopbackSpecs(directory, [...STABLE_LEADER, '--log-level', 'info', ...options]),
     ),
   );
   await makeTable(cluster);

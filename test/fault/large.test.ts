@@ -51,7 +51,11 @@ test(`${MEGABYTES} MB are loaded, saved, forked and sent to a node during writes
   // The fourth node joins later.
   const makeSpecs = async (directory: string): Promise<readonly NodeSpec[]> => {
     const ports = await findFreePorts(8);
-    const specs = localCluster({ directory, ports: ports.slice(0, 6), args: [] });
+    const specs = localCluster({
+      directory,
+      ports: ports.slice(0, 6),
+      args: ['--election-timeout', '3s'],
+    });
     const [http = 0, peer = 0] = ports.slice(6);
     const addresses = { http: `127.0.0.1:${http}`, peer: `127.0.0.1:${peer}` };
     const args = ['--join', specs.map((spec) => spec.peer).join()];

@@ -9,7 +9,7 @@
 import path from 'node:path';
 
 import type { NodeSpec } from '../../src/cli/processes.ts';
-import { QUICK_ELECTIONS } from './cluster.ts';
+import { STABLE_LEADER } from './cluster.ts';
 import { run } from './isolated.ts';
 
 /**
@@ -50,7 +50,7 @@ export class Network {
   }
 
   /** Returns the specs of nodes that run in this network. */
-  specs(directory: string, args: readonly string[] = QUICK_ELECTIONS): readonly NodeSpec[] {
+  specs(directory: string, args: readonly string[] = STABLE_LEADER): readonly NodeSpec[] {
     const nodes = Array.from({ length: this.#count }, (_, at) => at);
     const join = nodes.map((at) => `${addressOf(at)}:${PEERS}`).join(',');
     // Peers on non-loopback addresses must authenticate each other.

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { until } from '../cluster/nodes.ts';
-import { ELECTION_MS, FaultCluster } from './cluster.ts';
+import { ELECTION_MS, FaultCluster, stableSpecs } from './cluster.ts';
 import { Load } from './load.ts';
 import { isAcknowledged, numberIn, read, write } from './sql.ts';
 
@@ -13,7 +13,7 @@ async function longerThanAnElection(): Promise<void> {
 }
 
 test('D1, E15: a leader that was paused returns no stale data when it resumes', async () => {
-  await using cluster = await FaultCluster.start();
+  await using cluster = await FaultCluster.start(stableSpecs);
   const { at: old } = await cluster.leader();
   const others = cluster.others(old);
   const setUp = ['CREATE TABLE t (id INTEGER PRIMARY KEY)', 'INSERT INTO t VALUES (1)'];
@@ -30,7 +30,7 @@ test('D1, E15: a leader that was paused returns no stale data when it resumes', 
 });
 
 test('E15: a follower that resumes after a long pause causes no election', async () => {
-  await using cluster = await FaultCluster.start();
+  await using cluster = await FaultCluster.start(stableSpecs);
   const before = await cluster.leader();
   await using load = await Load.start([cluster.url(before.at)]);
   for (const at of cluster.others(before.at)) {
@@ -49,7 +49,7 @@ test('E15: a follower that resumes after a long pause causes no election', async
 });
 
 test('/status responds while the other nodes are paused', async () => {
-  await using cluster = await FaultCluster.start();
+  await using cluster = await FaultCluster.start(stableSpecs);
   const { at: leader } = await cluster.leader();
   for (const at of cluster.others(leader)) cluster.signal(at, 'SIGSTOP');
   const leaving = new AbortController();
