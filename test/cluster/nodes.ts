@@ -109,7 +109,9 @@ export class TestCluster implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.nodes.map((_, at) => this.stop(at)));
+    // Stop one node at a time. Otherwise the leader may wait for seconds to transfer leadership to
+    // a node that is also stopping.
+    for (const at of this.nodes.keys()) await this.stop(at);
     await rm(this.root, { recursive: true, force: true });
   }
 }
