@@ -24,7 +24,7 @@ test('changes are recorded when enabled, and can be read on every node', async (
   const many = 'WITH n(a) AS (SELECT 1 UNION ALL SELECT a + 1 FROM n LIMIT 200000)';
   await execute(database, [`CREATE TABLE t AS ${many} SELECT a FROM n WHERE a < 0`]);
   const off = database.changes({ after: 0, timeoutMs: 0 });
-  await assert.rejects(off, { code: 'not-kept', message: /set "changes" to true/ });
+  await assert.rejects(off, { code: 'not-kept', message: /Set "changes" to true/ });
   await databases.configure('main', { changes: true }, 5000);
   const { index: first } = await execute(database, ['INSERT INTO t VALUES (1)']);
   const waiting = database.changes({ after: first, timeoutMs: 10_000 });

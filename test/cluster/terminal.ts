@@ -19,7 +19,7 @@ export async function missingTmux(): Promise<string | null> {
   }
 }
 
-/** Runs the quorlite CLI in an 80-column terminal, on a private tmux server. */
+/** Runs the quorlite CLI in a 100-column terminal, on a private tmux server. */
 export class Terminal implements AsyncDisposable {
   readonly #directory: string;
 
@@ -30,7 +30,7 @@ export class Terminal implements AsyncDisposable {
   static async start(args: readonly string[]): Promise<Terminal> {
     const directory = await mkdtemp(path.join(tmpdir(), 'quorlite-terminal-'));
     const terminal = new Terminal(directory);
-    const size = ['-x', '80', '-y', '40'];
+    const size = ['-x', '100', '-y', '40'];
     const state = [`XDG_STATE_HOME=${directory}`, 'NO_COLOR=1'];
     // Keep the tmux pane open after the program exits, so that the exit code can be read.
     const stays = ['set-option', '-g', 'remain-on-exit', 'on'];

@@ -313,7 +313,7 @@ async function askUntilReady(url: string): Promise<Response> {
   });
 }
 
-test('quorlite user: the example commands in docs/security.md take effect on all nodes', async () => {
+test('quorlite user: the examples in docs/security.md take effect on all nodes', async () => {
   await using cluster = await startCluster(3);
   const [first = '', second = '', third = ''] = cluster.urls;
   await using anonymous = connect({ nodes: [first] });
