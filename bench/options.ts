@@ -67,7 +67,7 @@ npm run bench -- craq [options]    benchmark chain replication; see craq --help
                     workloads then run only with --systems or --rqlite
   --data DIR        directory for temporary data, on the disk to be measured
   --json FILE       write all samples to FILE as JSON
-  --assert          exit with 1 when a result misses its target
+  --assert          exit with 1 when an HTTP workload or a ReSqlite file misses its target
 `;
 
 const FULL: Timing = {

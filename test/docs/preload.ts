@@ -10,8 +10,6 @@ import { registerHooks } from 'node:module';
 import { replacePorts } from './ports.ts';
 
 const ROOT = new URL('../../', import.meta.url).href;
-/** Matches the parts of a built file from `src/cli`. Each begins with its path in a comment. */
-const CLI_CODE = /^\/\/ src\/cli\/.*?(?=^\/\/[ #])/gms;
 const firstPort = Number(process.env['DOCS_FIRST_PORT']);
 const { exports } = JSON.parse(readFileSync(new URL('package.json', ROOT), 'utf8')) as {
   exports: Record<string, { default: string }>;
@@ -30,12 +28,7 @@ registerHooks({
   load(url, context, next) {
     const loaded = next(url, context);
     if (!url.startsWith(`${ROOT}src/cli/`) && !url.startsWith(`${ROOT}dist/`)) return loaded;
-    const source = readFileSync(new URL(url), 'utf8');
-    const isSource = url.endsWith('.ts');
-    return {
-      ...loaded,
-      source: isSource ? wrapPorts(source) : source.replaceAll(CLI_CODE, wrapPorts),
-    };
+    return { ...loaded, source: wrapPorts(readFileSync(new URL(url), 'utf8')) };
   },
 });
 
