@@ -20,7 +20,7 @@ export interface Failovers {
 }
 
 /** Tracks the ids of writes, to check later that no acknowledged write was lost. */
-interface Beacons {
+interface WriteTracker {
   next: number;
   readonly acknowledged: number[];
 }
@@ -34,7 +34,7 @@ export async function measureFailovers(
   kills: number,
   signal: AbortSignal,
 ): Promise<Failovers> {
-  const beacons: Beacons = { next: 1, acknowledged: [] };
+  const beacons: WriteTracker = { next: 1, acknowledged: [] };
   const outagesMs: number[] = [];
   for (let kill = 0; kill < kills; kill++) {
     const { leader, followers } = await findRoles(cluster, signal);
@@ -55,7 +55,7 @@ export async function measureFailovers(
 /** Returns the `performance.now()` time at which a surviving node first acknowledged a write. */
 async function firstWriteMs(
   survivors: readonly ServerNode[],
-  beacons: Beacons,
+  beacons: WriteTracker,
   signal: AbortSignal,
 ): Promise<number> {
   const over = new AbortController();
@@ -80,7 +80,7 @@ async function firstWriteMs(
   }
 }
 
-async function write(node: ServerNode, beacons: Beacons): Promise<boolean> {
+async function write(node: ServerNode, beacons: WriteTracker): Promise<boolean> {
   const id = beacons.next++;
   try {
     const response = await fetch(`${urlOf(node)}/db/execute`, {

@@ -12,10 +12,10 @@ import type { Settle } from '../src/base/settle.ts';
 import type { RequestKey } from '../src/command/request-key.ts';
 import { NO_DATA } from '../src/db/no-data.ts';
 import type { TransactionLimits } from '../src/db/open-transactions.ts';
-import { questionsOver } from '../src/db/questions-over-calls.ts';
-import type { Questions } from '../src/db/questions.ts';
-import { Reading } from '../src/db/read.ts';
+import { ReadService } from '../src/db/read.ts';
 import { NO_BOUNDS } from '../src/db/request.ts';
+import { questionsOver } from '../src/db/rpc-over-calls.ts';
+import type { Rpc } from '../src/db/rpc.ts';
 import { Verification, type Verified, type VerifyRequest } from '../src/db/verify.ts';
 import { Writes, type WrittenReply } from '../src/db/write.ts';
 import type { Calls } from '../src/peer/calls.ts';
@@ -82,9 +82,9 @@ interface Parts {
 export function makeClientPort(parts: Parts): ClientPort {
   const { participant, replica, calls, clock, machine, executions, setup, random, kind } = parts;
   const { id, group } = participant;
-  const questions = questionsOver(calls, group.id);
-  const reading = makeReading(parts, questions);
-  const common = { self: () => id, replica, questions, clock };
+  const rpc = questionsOver(calls, group.id);
+  const reading = makeReading(parts, rpc);
+  const common = { self: () => id, replica, rpc, clock };
   const writes = new Writes({
     ...common,
     limits: LIMITS,
@@ -153,17 +153,17 @@ interface LocalRead extends ReadResult {
 }
 
 /** Creates the read path. Each read served from local state is reported to the invariants. */
-function makeReading(parts: Parts, questions: Questions): Reading {
+function makeReading(parts: Parts, rpc: Rpc): ReadService {
   const { participant, replica, clock, machine, setup, random } = parts;
   const { watch } = participant.group;
-  const reading = new Reading({
+  const reading = new ReadService({
     self: () => participant.id,
     limits: LIMITS,
     random,
     replica,
-    questions,
+    rpc,
     clock,
-    leaderPatienceMs: 3 * setup.electionTimeoutMs,
+    leaderWaitMs: 3 * setup.electionTimeoutMs,
     durations: new Histogram(),
     engine: {
       closedBy: 0,

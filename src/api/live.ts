@@ -1,5 +1,5 @@
 import type { LiveRows, LiveSource } from '../changes/live.ts';
-import { DEFAULTS, questionOf } from './options.ts';
+import { DEFAULTS, sqlRequestOf } from './options.ts';
 import type { Port } from './port.ts';
 import { Sql } from './sql.ts';
 import { StatementError } from './statement-error.ts';
@@ -21,7 +21,7 @@ export function sourceOf(port: Port): LiveSource<Bindings> {
       // There is no need to ask the leader. With `atLeastIndex`, the node waits until it has
       // applied the change that triggered this read.
       const options = { level: 'none', atLeastIndex } as const;
-      const question = questionOf([new Sql(sql, parameters)], options, DEFAULTS);
+      const question = sqlRequestOf([new Sql(sql, parameters)], options, DEFAULTS);
       const { outcomes } = await port.query(question);
       const [outcome] = outcomes;
       if (outcome?.kind === 'done') return outcome;

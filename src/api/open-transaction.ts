@@ -1,7 +1,7 @@
 import { QuorliteError } from '../base/errors.ts';
 import type { Statement } from '../command/command.ts';
-import { type Defaults, questionOf, type ReadOptions } from './options.ts';
-import type { Answer, Port, Question } from './port.ts';
+import { type Defaults, sqlRequestOf, type ReadOptions } from './options.ts';
+import type { SqlResponse, Port, SqlRequest } from './port.ts';
 import { doneOf } from './result.ts';
 import { Sql } from './sql.ts';
 
@@ -46,7 +46,7 @@ export class OpenTransaction {
    * @throws {StatementError} for the failed statement; this method does not roll back
    * @throws {QuorliteError} `transaction-ended`
    */
-  ask(statements: readonly Statement[], options: ReadOptions): Promise<Answer> {
+  ask(statements: readonly Statement[], options: ReadOptions): Promise<SqlResponse> {
     const answer = this.#last.then(() => this.#run(statements, options));
     this.#last = answer.catch(() => {});
     return answer;
@@ -78,7 +78,7 @@ export class OpenTransaction {
     this.#state = 'ended';
   }
 
-  async #run(statements: readonly Statement[], options: ReadOptions): Promise<Answer> {
+  async #run(statements: readonly Statement[], options: ReadOptions): Promise<SqlResponse> {
     if (this.lost !== null) throw this.lost;
     if (this.#state === 'ended') {
       const text = 'Cannot run the statement: an earlier statement has ended the transaction';
@@ -94,13 +94,13 @@ export class OpenTransaction {
     statements: readonly Statement[],
     options: ReadOptions,
     mayStayOpen: boolean,
-  ): Question {
-    const question = questionOf(statements, options, this.#defaults);
+  ): SqlRequest {
+    const question = sqlRequestOf(statements, options, this.#defaults);
     // Never abort the request, because the next request needs the token in its response.
     return { ...question, signal: null, transaction: this.#token, mayStayOpen };
   }
 
-  async #send(question: Question): Promise<Answer> {
+  async #send(question: SqlRequest): Promise<SqlResponse> {
     const isCommit = !question.mayStayOpen;
     try {
       const answer = await (this.isReadOnly

@@ -1,6 +1,6 @@
 import type { ReadLevel } from '../base/read-level.ts';
 import type { Statement } from '../command/command.ts';
-import type { Question } from './port.ts';
+import type { SqlRequest } from './port.ts';
 
 /**
  * How SQLite integers are returned. With `number`, they are numbers, except for those too large to
@@ -48,11 +48,11 @@ export interface Defaults {
 export const DEFAULTS: Defaults = { timeoutMs: 30_000, integers: 'number', level: 'weak' };
 
 /** Builds the request that runs `statements` outside a transaction. */
-export function questionOf(
+export function sqlRequestOf(
   statements: readonly Statement[],
   options: ReadOptions,
   defaults: Defaults,
-): Question {
+): SqlRequest {
   return {
     statements,
     isAtomic: false,

@@ -9,7 +9,7 @@ import type { Users } from './users.ts';
 import type { Value } from './value.ts';
 
 /** A request to run SQL statements, with all defaults filled in. */
-export interface Question {
+export interface SqlRequest {
   readonly statements: readonly Statement[];
   /** If true, the first error rolls back all statements. Otherwise they are independent. */
   readonly isAtomic: boolean;
@@ -59,7 +59,7 @@ export const SKIPPED: Outcome = {
 };
 
 /** The response to a request. */
-export interface Answer {
+export interface SqlResponse {
   readonly outcomes: readonly Outcome[];
   /** Index of the newest log entry whose changes the results include, or 0 if unknown. */
   readonly index: number;
@@ -75,18 +75,18 @@ export interface Port {
   /** The highest log index seen in any response. */
   readonly index: number;
   /** Runs statements that may write. */
-  execute(question: Question): Promise<Answer>;
+  execute(question: SqlRequest): Promise<SqlResponse>;
   /**
    * Runs statements at the requested read consistency level. If any statement writes, the whole
    * request is passed to `execute`. A transaction begun by `query` is read-only, so a write inside
    * it is an error.
    */
-  query(question: Question): Promise<Answer>;
+  query(question: SqlRequest): Promise<SqlResponse>;
   /**
    * Runs one read statement and yields its rows in chunks. The last item may be an error. Only a
    * few chunks are in memory at a time.
    */
-  stream(question: Question): AsyncIterable<Outcome>;
+  stream(question: SqlRequest): AsyncIterable<Outcome>;
   /** Starts a backup. Its stream fails if the request is aborted later. */
   backup(question: BackupQuestion): Promise<BackupAnswer>;
   /** Waits for the next row changes and returns them. The result is empty after a timeout. */

@@ -9,8 +9,8 @@ import { type ChangesOptions, changesOf, follow, type TransactionChanges } from 
 import type { Cluster } from './cluster.ts';
 import type { Databases } from './databases.ts';
 import { type LiveOptions, sourceOf } from './live.ts';
-import { type CallOptions, type Defaults, questionOf } from './options.ts';
-import type { Answer, Port, Question } from './port.ts';
+import { type CallOptions, type Defaults, sqlRequestOf } from './options.ts';
+import type { SqlResponse, Port, SqlRequest } from './port.ts';
 import { parseQueryCall, type QueryArguments, Queries } from './queries.ts';
 import { type AnyRow, type Result, resultsOf, rowsOf } from './result.ts';
 import { saveBackup, type SavedBackup } from './save-backup.ts';
@@ -63,7 +63,7 @@ export class Quorlite extends Queries implements AsyncDisposable {
   constructor(port: Port, defaults: Defaults) {
     super(async (how, given) => {
       const { statement, options } = parseQueryCall(how, given);
-      const answer = await ask(port, how, questionOf([statement], options, defaults));
+      const answer = await ask(port, how, sqlRequestOf([statement], options, defaults));
       return resultsOf(answer)[0] as Result;
     });
     this.#port = port;
@@ -116,7 +116,7 @@ export class Quorlite extends Queries implements AsyncDisposable {
     statements: readonly BatchStatement[],
     options: CallOptions = {},
   ): Promise<readonly Result[]> {
-    const question = questionOf(statements.map(toSql), options, this.#defaults);
+    const question = sqlRequestOf(statements.map(toSql), options, this.#defaults);
     const answer = await ask(this.#port, 'execute', { ...question, isAtomic: true });
     return resultsOf(answer);
   }
@@ -136,7 +136,7 @@ export class Quorlite extends Queries implements AsyncDisposable {
    */
   async *stream<Row = AnyRow>(...given: QueryArguments): AsyncGenerator<Row, void, undefined> {
     const { statement, options } = parseQueryCall('query', given);
-    const question = questionOf([statement], options, {
+    const question = sqlRequestOf([statement], options, {
       ...this.#defaults,
       timeoutMs: STREAM_TIMEOUT_MS,
     });
@@ -252,7 +252,7 @@ export class Quorlite extends Queries implements AsyncDisposable {
   }
 }
 
-function ask(port: Port, how: 'execute' | 'query', question: Question): Promise<Answer> {
+function ask(port: Port, how: 'execute' | 'query', question: SqlRequest): Promise<SqlResponse> {
   const { signal } = question;
   return abortable(() => port[how](question), signal);
 }

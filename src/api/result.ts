@@ -1,4 +1,4 @@
-import type { Answer, Outcome } from './port.ts';
+import type { SqlResponse, Outcome } from './port.ts';
 import { StatementError } from './statement-error.ts';
 import type { Value } from './value.ts';
 
@@ -42,7 +42,7 @@ export function doneOf(outcomes: readonly Outcome[], before = 0): readonly Done[
  *
  * @throws {StatementError} for the first statement that failed
  */
-export function resultsOf({ outcomes, index }: Answer): Result[] {
+export function resultsOf({ outcomes, index }: SqlResponse): Result[] {
   return doneOf(outcomes).map((done) => {
     const { rowsAffected, lastInsertRowid } = done;
     return { rows: rowsOf(done), rowsAffected, lastInsertRowid, index };

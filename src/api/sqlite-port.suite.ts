@@ -3,7 +3,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { assert } from '../base/assert.ts';
 import { messageOf, QuorliteError } from '../base/errors.ts';
 import type { Condition, Statement } from '../command/command.ts';
-import { type Answer, type Outcome, type Port, type Question, SKIPPED } from './port.ts';
+import { type SqlResponse, type Outcome, type Port, type SqlRequest, SKIPPED } from './port.ts';
 import type { Value } from './value.ts';
 
 /**
@@ -18,7 +18,7 @@ export class SqlitePort implements Port {
   /** The SQL texts of each request received. */
   readonly requests: string[][] = [];
   /** The most recent request. */
-  last: Question | null = null;
+  last: SqlRequest | null = null;
   /** Errors to inject into the next requests, one each. Null lets a request succeed. */
   readonly failures: (QuorliteError | null)[] = [];
   /** If set, any statement with exactly this SQL text fails. */
@@ -52,7 +52,7 @@ export class SqlitePort implements Port {
     return this;
   }
 
-  async execute(question: Question): Promise<Answer> {
+  async execute(question: SqlRequest): Promise<SqlResponse> {
     const { statements, transaction, mayStayOpen, isAtomic } = question;
     this.last = question;
     this.requests.push(statements.map(({ sql }) => sql));
@@ -80,11 +80,11 @@ export class SqlitePort implements Port {
     return { outcomes, index: this.index, transaction: this.#transaction };
   }
 
-  query(question: Question): Promise<Answer> {
+  query(question: SqlRequest): Promise<SqlResponse> {
     return this.execute(question);
   }
 
-  async *stream(question: Question): AsyncGenerator<Outcome> {
+  async *stream(question: SqlRequest): AsyncGenerator<Outcome> {
     yield* (await this.execute(question)).outcomes;
   }
 

@@ -6,7 +6,7 @@ import type { BackupAnswer, BackupQuestion } from './backup.ts';
 import type { ChangesQuestion } from './changes.ts';
 import type { Cluster } from './cluster.ts';
 import type { Databases } from './databases.ts';
-import type { Answer, Outcome, Port, Question } from './port.ts';
+import type { SqlResponse, Outcome, Port, SqlRequest } from './port.ts';
 import type { Users } from './users.ts';
 
 /** Maximum length of the SQL text that a span records. */
@@ -46,15 +46,15 @@ class TracedPort implements Port {
     return this.#port.index;
   }
 
-  execute(question: Question): Promise<Answer> {
+  execute(question: SqlRequest): Promise<SqlResponse> {
     return this.#ask('execute', question);
   }
 
-  query(question: Question): Promise<Answer> {
+  query(question: SqlRequest): Promise<SqlResponse> {
     return this.#ask('query', question);
   }
 
-  async *stream(question: Question): AsyncGenerator<Outcome, void, undefined> {
+  async *stream(question: SqlRequest): AsyncGenerator<Outcome, void, undefined> {
     const span = this.#begin(question);
     let failure: string | null = null;
     try {
@@ -90,7 +90,7 @@ class TracedPort implements Port {
     return this.#port.close();
   }
 
-  async #ask(how: 'execute' | 'query', question: Question): Promise<Answer> {
+  async #ask(how: 'execute' | 'query', question: SqlRequest): Promise<SqlResponse> {
     const span = this.#begin(question);
     try {
       const answer = await span.run(() => this.#port[how](question));
@@ -102,7 +102,7 @@ class TracedPort implements Port {
     }
   }
 
-  #begin({ statements }: Question): Span {
+  #begin({ statements }: SqlRequest): Span {
     const { tracer, database } = this.#options;
     const summary = statements.map(operationOf).join(' ').slice(0, SUMMARY_LENGTH_MAX);
     const attributes: Attributes = {

@@ -88,6 +88,6 @@ function refusal(reason: string): QuorliteError {
 }
 
 /** Error handler for `caughtUp()`. Ignores the error that says this node is not in the chain. */
-export function unlessOutside(error: unknown): void {
+export function ignoreNotInChain(error: unknown): void {
   if (!(error instanceof QuorliteError && error.code === 'no-data')) throw error;
 }

@@ -4,7 +4,7 @@ export interface Reader {
    * Calls `left` when the client stops waiting, or immediately if it already has. The call may also
    * come after the response was sent.
    */
-  whenLeft(left: () => void): void;
+  onDisconnect(left: () => void): void;
 }
 
 /** A client that waits for one response at a time, until `leave` is called. */
@@ -17,7 +17,7 @@ export class WaitingReader implements Reader {
     return this.#isGone;
   }
 
-  whenLeft(left: () => void): void {
+  onDisconnect(left: () => void): void {
     if (this.#isGone) left();
     else this.#left = left;
   }

@@ -4,7 +4,7 @@ import type { Logger } from '../base/logger.ts';
 import { giveUp, type MakingParts } from './making.ts';
 
 /** Interval between checks for abandoned database creations. */
-const LOOK_MS = 3000;
+const CHECK_INTERVAL_MS = 3000;
 
 /**
  * Aborts the creation of a database if the creating node has crashed or stays unreachable. Every
@@ -35,7 +35,7 @@ export class Cleaning {
           this.#timer = null;
           this.look();
         });
-    }, LOOK_MS);
+    }, CHECK_INTERVAL_MS);
   }
 
   stop(): void {

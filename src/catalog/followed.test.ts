@@ -13,11 +13,11 @@ import { SystemClock, SystemRandom } from '../host/system.ts';
 import { TypedWriter } from '../result/typed-writer.ts';
 import { NodeDatabases } from './databases.ts';
 import { FollowedDatabases } from './followed.ts';
-import { CatalogTable, type DatabaseRecord, ONLY, type Records } from './records.ts';
+import { CatalogTable, type DatabaseRecord, INITIAL_DATABASE, type Records } from './records.ts';
 
 function recordsOf(names: Readonly<Record<GroupId, string>>, newestId: number): Records {
   const databases = Object.entries(names).map(([id, name]): DatabaseRecord => {
-    return { ...ONLY, id: Number(id), name };
+    return { ...INITIAL_DATABASE, id: Number(id), name };
   });
   return { databases, newestId };
 }

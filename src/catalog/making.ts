@@ -28,7 +28,7 @@ const MOVE_MS = 60_000;
 const SLOW_BYTES_PER_MS = 1000;
 
 /** Polling interval while a new database is being replicated. */
-const LOOK_MS = 20;
+const CHECK_INTERVAL_MS = 20;
 
 /** How long to wait for the remaining nodes once a majority has received the new database. */
 const OTHERS_MS = 5000;
@@ -90,7 +90,7 @@ export async function makeDatabase(parts: MakingParts, source: Source): Promise<
   const { node, followed } = parts;
   const { name, replaces, write, isForeign, isMove = false, reader } = source;
   let isWanted = true;
-  reader?.whenLeft(() => {
+  reader?.onDisconnect(() => {
     isWanted = false;
   });
   const throwIfCancelled = (): void => {
@@ -244,7 +244,7 @@ async function whenReplicated(
       const text = 'Cannot create the database: the other nodes did not receive its data in time';
       throw new QuorliteError('timeout', `${text}. Check their logs and free disk space`);
     }
-    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+    await new Promise((resolve) => setTimeout(resolve, CHECK_INTERVAL_MS));
   }
 }
 

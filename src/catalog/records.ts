@@ -50,7 +50,7 @@ export interface Changed {
 }
 
 /** The catalog record of `main`, which is the only database of a new cluster. */
-export const ONLY: DatabaseRecord = {
+export const INITIAL_DATABASE: DatabaseRecord = {
   id: 1,
   name: MAIN,
   founders: [],
@@ -63,7 +63,7 @@ export const ONLY: DatabaseRecord = {
 
 /** The implied content of a catalog that has never been written to. */
 const MAIN_ONLY: Records = {
-  databases: [ONLY],
+  databases: [INITIAL_DATABASE],
   newestId: 1,
 };
 

@@ -11,7 +11,7 @@ import type { MakingParts } from './making.ts';
  * Interval between checks for due maintenance. A database is maintained only if it had no write
  * between two checks.
  */
-const LOOK_MS = 3000;
+const CHECK_INTERVAL_MS = 3000;
 
 /** If the time of a database's last maintenance is unknown, it runs this long after startup. */
 const FIRST_MS = 3_600_000;
@@ -68,7 +68,7 @@ export class Upkeep {
   }
 
   #lookLater(): Timer {
-    return this.#clock.after(LOOK_MS, () => {
+    return this.#clock.after(CHECK_INTERVAL_MS, () => {
       // Schedule the next check only after this one ends, because maintenance is CPU-heavy.
       const end = (): void => {
         if (this.#timer !== null) this.#timer = this.#lookLater();

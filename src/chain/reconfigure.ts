@@ -44,7 +44,7 @@ export function nextLayout(stored: Layout | null, situation: Situation): Layout 
   const { policy, key, reports, suspects } = situation;
   const nodes = situation.cluster.filter(holdsData);
   const healthy = nodes.filter((node) => {
-    return reports.get(node.incarnation)?.isWeak === false && !includes(suspects, node);
+    return reports.get(node.incarnation)?.shouldLeave === false && !includes(suspects, node);
   });
   const wanted = place(policy, { key, nodes, healthy, members: before.order }).map(nodeOf);
   const minimum = policy.minimum || Math.min(MINIMUM, wanted.length || MINIMUM);
@@ -128,8 +128,8 @@ function nextOrder(
   const order = expected.filter(canServe);
   // A member that is no longer wanted stays until its replacement has joined.
   for (const node of [...layout.order, ...wanted].filter(canServe)) {
-    const isWeak = situation.reports.get(node.incarnation)?.isWeak === true;
-    const length = isWeak ? minimum : Math.max(minimum, expected.length);
+    const shouldLeave = situation.reports.get(node.incarnation)?.shouldLeave === true;
+    const length = shouldLeave ? minimum : Math.max(minimum, expected.length);
     const isNeeded = order.length < length || node.incarnation === situation.maker;
     if (isNeeded && !includes(order, node)) order.push(node);
   }

@@ -15,7 +15,7 @@ export interface ChainReport {
    * Whether the node should leave the chain if possible, because its disk is full or slow, or
    * because it is stopping.
    */
-  readonly isWeak: boolean;
+  readonly shouldLeave: boolean;
   /** Whether the node restarted during this epoch. If so, it needs a new epoch to be a member. */
   readonly needsEpoch: boolean;
   /** Whether the node knows that an entry of its current epoch has been committed. */
@@ -34,7 +34,7 @@ export function reportOf(state: ChainState): ChainReport {
     lastIndex: log.last,
     lastEpoch: log.lastPosition.term,
     isRecovering: state.recovering,
-    isWeak: state.fitness !== 'fit',
+    shouldLeave: state.fitness !== 'fit',
     needsEpoch: epoch <= state.restoredEpoch,
     hasBegun: state.hasBegun,
     isCaughtUp: current !== null && current.verified >= current.commitBefore,

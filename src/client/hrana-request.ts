@@ -1,6 +1,6 @@
 /** Builds requests of libSQL's Hrana protocol, with the extensions in docs/hrana.md. */
 
-import type { Question } from '../api/port.ts';
+import type { SqlRequest } from '../api/port.ts';
 import type { Condition, Statement, Value } from '../command/command.ts';
 
 /** Begins a read-only transaction. */
@@ -11,7 +11,7 @@ const END_READ = '{"stmt":{"sql":"COMMIT","want_rows":false}}';
  * Builds the request body for `/v3/pipeline`. If `beginsRead` is true, the batch starts with an
  * extra statement that begins a read-only transaction.
  */
-export function pipelineOf(question: Question, beginsRead: boolean): string {
+export function pipelineOf(question: SqlRequest, beginsRead: boolean): string {
   const { statements, isAtomic, transaction, mayStayOpen } = question;
   const first = beginsRead ? [BEGIN_READ] : [];
   const steps = [...first, ...statements.map((statement) => stepOf(statement, first.length))];
@@ -21,7 +21,7 @@ export function pipelineOf(question: Question, beginsRead: boolean): string {
 }
 
 /** Builds a `/v3/cursor` body that runs a query inside a read-only transaction. */
-export function cursorOf({ statements }: Question): string {
+export function cursorOf({ statements }: SqlRequest): string {
   const steps = [BEGIN_READ, ...statements.map((statement) => stepOf(statement, 1)), END_READ];
   return `{"batch":{"steps":[${steps.join(',')}]}}`;
 }

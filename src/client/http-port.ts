@@ -4,9 +4,9 @@ import type { BackupAnswer, BackupQuestion } from '../api/backup.ts';
 import type { ChangesQuestion } from '../api/changes.ts';
 import { type Cluster, type ClusterMember, memberOf } from '../api/cluster.ts';
 import type { Databases } from '../api/databases.ts';
-import { DEFAULTS, questionOf } from '../api/options.ts';
-import type { Answer, Outcome, Port, Question } from '../api/port.ts';
-import { RequestNames } from '../api/request-names.ts';
+import { IdempotencyKeys } from '../api/idempotency-keys.ts';
+import { DEFAULTS, sqlRequestOf } from '../api/options.ts';
+import type { SqlResponse, Outcome, Port, SqlRequest } from '../api/port.ts';
 import type { Users } from '../api/users.ts';
 import { ByteReader } from '../base/bytes.ts';
 import { messageOf, QuorliteError } from '../base/errors.ts';
@@ -57,7 +57,7 @@ export class HttpPort implements Port, AsyncDisposable {
   readonly #close: () => void;
   /** Sends a request to the database. */
   readonly #send: Send;
-  readonly #names = new RequestNames(() => this.#newestIndex());
+  readonly #names = new IdempotencyKeys(() => this.#newestIndex());
 
   constructor(sender: Sender, { name, close }: HttpPortOptions) {
     this.#sender = sender;
@@ -106,13 +106,13 @@ export class HttpPort implements Port, AsyncDisposable {
     await upload(this.#send, '/boot', pieces);
   }
 
-  execute(question: Question): Promise<Answer> {
+  execute(question: SqlRequest): Promise<SqlResponse> {
     return this.#names.send(({ client, number, received, since }) => {
       return this.#ask(question, { key: `quorlite:${client}:${number}:${received}:${since}` });
     });
   }
 
-  query(question: Question): Promise<Answer> {
+  query(question: SqlRequest): Promise<SqlResponse> {
     const { statements, transaction, mayStayOpen } = question;
     const isTransaction = mayStayOpen || transaction !== null;
     if (isTransaction || statements.every(({ sql }) => ONLY_READS.test(sql)))
@@ -120,7 +120,7 @@ export class HttpPort implements Port, AsyncDisposable {
     return this.execute(question);
   }
 
-  async *stream(question: Question): AsyncGenerator<Outcome, void, undefined> {
+  async *stream(question: SqlRequest): AsyncGenerator<Outcome, void, undefined> {
     const level = question.level === 'none' ? 'none' : 'linearizable';
     const task = taskOf({ ...question, level }, '/v3/cursor', cursorOf(question));
     const { stream } = await this.#send({ ...task, usesFullTimeout: true, streams: true });
@@ -186,7 +186,7 @@ export class HttpPort implements Port, AsyncDisposable {
     return this.close();
   }
 
-  async #ask(question: Question, more: Pick<Task, 'key'> = {}): Promise<Answer> {
+  async #ask(question: SqlRequest, more: Pick<Task, 'key'> = {}): Promise<SqlResponse> {
     const { transaction, mayStayOpen, bigints } = question;
     const beginsRead = more.key === undefined && mayStayOpen && transaction === null;
     const task = taskOf(question, '/v3/pipeline', pipelineOf(question, beginsRead));
@@ -201,7 +201,7 @@ export class HttpPort implements Port, AsyncDisposable {
   /** Returns the index of a recently committed log entry, using a linearizable read. */
   async #newestIndex(): Promise<number> {
     const statements = [{ sql: 'SELECT 1', positional: [], named: [] }];
-    const read = questionOf(statements, { level: 'linearizable' }, DEFAULTS);
+    const read = sqlRequestOf(statements, { level: 'linearizable' }, DEFAULTS);
     return (await this.#ask(read)).index;
   }
 }
@@ -218,7 +218,7 @@ function sendTo(name: string, sender: Sender): Send {
   };
 }
 
-function taskOf(question: Question, path: string, body: string): Task {
+function taskOf(question: SqlRequest, path: string, body: string): Task {
   const { level, timeoutMs, atLeastIndex, maxStalenessMs, signal } = question;
   let target = `${path}?timeout=${timeoutMs}ms`;
   if (atLeastIndex > 0) target += `&min_index=${atLeastIndex}`;

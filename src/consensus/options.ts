@@ -63,7 +63,7 @@ export function hostOptions(
     clientAddress: '',
     join: [...founders, ...join],
     bootstrapExpect: new Set(founders).size,
-    isGuided: false,
+    usesDiscovery: false,
     initialData: null,
     clusterSecret: given.secret ?? null,
     peerTls: null,

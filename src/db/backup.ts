@@ -19,7 +19,7 @@ export async function beginBackup(
   const channel = makeChannel();
   const last = Promise.withResolvers<Uint8Array>();
   const { index, end } = backUp({ content, channel }, last);
-  reader?.whenLeft(end);
+  reader?.onDisconnect(end);
   const pieces = Readable.from(receivePieces(channel, last.promise));
   pieces.once('close', end);
   await once(pieces, 'readable');

@@ -5,7 +5,7 @@ import { NO_BYTES } from '../base/bytes.ts';
 import { QuorliteError } from '../base/errors.ts';
 import { packBody } from '../machine/entry.ts';
 import { Changes, type ChangesOptions } from './changes.ts';
-import type { Answer } from './questions.ts';
+import type { RpcOutcome } from './rpc.ts';
 
 test('read() limits a batch of changes by its decompressed size', async () => {
   const body = packBody(new Uint8Array(3_000_000));
@@ -13,7 +13,7 @@ test('read() limits a batch of changes by its decompressed size', async () => {
   const changes = new Changes({
     replica: { applied: 9 },
     kept: { after: 0, read: (after: number) => ({ records: all.slice(after), through: 9 }) },
-    questions: { handle: () => {} },
+    rpc: { handle: () => {} },
     clock: { now: () => 0 },
   } as unknown as ChangesOptions);
   const first = await changes.read({ after: 0, timeoutMs: 0 });
@@ -23,14 +23,14 @@ test('read() limits a batch of changes by its decompressed size', async () => {
 });
 
 test('read() says if a node that may have the changes did not answer', async () => {
-  const read = (answer: Answer, role = 'voter') =>
+  const read = (answer: RpcOutcome, role = 'voter') =>
     new Changes({
       replica: { leadership: {}, core: { config: { members: [{ id: 'b', role }] } } },
       kept: { after: 5, read: () => null },
       self: () => 'a',
-      questions: {
+      rpc: {
         handle: () => {},
-        ask: (_: unknown, done: (given: Answer) => void) => done(answer),
+        ask: (_: unknown, done: (given: RpcOutcome) => void) => done(answer),
       },
       clock: { now: () => 0 },
     } as unknown as ChangesOptions).read({ after: 2, timeoutMs: 0 });

@@ -11,7 +11,7 @@ import type { Index } from '../raft/entry.ts';
 import type { Replica } from '../replica/replica.ts';
 import { TOPIC } from '../replica/topics.ts';
 import { outsideChain } from './no-data.ts';
-import type { Ask, Questions } from './questions.ts';
+import type { Respond, Rpc } from './rpc.ts';
 
 /** Timeout for fetching changes from another node, which needs at most one disk read to reply. */
 const ASK_MS = 5000;
@@ -48,7 +48,7 @@ export interface ChangesOptions {
   /** The local change history, or null if this node stores no data. */
   readonly kept: KeptChanges | null;
   readonly self: () => NodeId;
-  readonly questions: Questions;
+  readonly rpc: Rpc;
   readonly clock: Clock;
   readonly show?: ShowChanges | undefined;
 }
@@ -59,7 +59,7 @@ export class Changes {
 
   constructor(options: ChangesOptions) {
     this.#options = options;
-    options.questions.handle(TOPIC.changes, (_from, body, answer) => {
+    options.rpc.handle(TOPIC.changes, (_from, body, answer) => {
       this.#onAsked(new ByteReader(body).varint() - 1, answer);
     });
   }
@@ -142,7 +142,7 @@ export class Changes {
         resolve(false);
       };
       const timer = clock.after(timeoutMs, giveUp);
-      reader?.whenLeft(giveUp);
+      reader?.onDisconnect(giveUp);
     });
   }
 
@@ -176,7 +176,7 @@ export class Changes {
     const body = new ByteWriter(8).varint(index + 1).copy();
     return new Promise((resolve) => {
       const question = { to, topic: TOPIC.changes, body, timeoutMs: ASK_MS };
-      this.#options.questions.ask(question, (answer) => {
+      this.#options.rpc.ask(question, (answer) => {
         if (answer.kind !== 'answered') resolve('no-answer');
         else if (answer.error === null) resolve(decodePart(answer.body) ?? 'no-answer');
         else resolve(answer.error.startsWith('not-kept') ? 'not-kept' : 'no-answer');
@@ -184,7 +184,7 @@ export class Changes {
     });
   }
 
-  #onAsked(index: Index, answer: Ask): void {
+  #onAsked(index: Index, answer: Respond): void {
     const { kept, replica } = this.#options;
     if (index === OLDEST && kept !== null && kept.after !== null) {
       answer(null, encodePart({ records: [], through: kept.after }));

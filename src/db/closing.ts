@@ -7,14 +7,14 @@ import { TOPIC } from '../replica/topics.ts';
 import { decodeError, encodeError } from './forward.ts';
 import type { DatabaseEngine } from './no-data.ts';
 import { errorOf, unknownOutcome } from './outcome-errors.ts';
-import type { Ask, Questions } from './questions.ts';
+import type { Respond, Rpc } from './rpc.ts';
 import { tryAgain } from './try-again.ts';
 
 /** The dependencies of `Closing`. */
 export interface ClosingOptions {
   readonly replica: Replica;
   readonly machine: Pick<DatabaseEngine, 'closedBy' | 'setClosedBy'>;
-  readonly questions: Questions;
+  readonly rpc: Rpc;
   readonly clock: Clock;
 }
 
@@ -24,7 +24,7 @@ export class Closing {
 
   constructor(options: ClosingOptions) {
     this.#options = options;
-    options.questions.handle(TOPIC.close, (_from, body, answer) => this.#execute(body, answer));
+    options.rpc.handle(TOPIC.close, (_from, body, answer) => this.#execute(body, answer));
   }
 
   /** The id of the group whose database replaces this one, or 0 if this database is open. */
@@ -58,16 +58,16 @@ export class Closing {
   }
 
   #askLeader(body: Uint8Array, timeoutMs: number): Promise<boolean | QuorliteError> {
-    const { replica, questions } = this.#options;
+    const { replica, rpc } = this.#options;
     const { leader: to } = replica.leadership;
     return new Promise((resolve) => {
-      const answer: Ask = (error, result) => {
+      const answer: Respond = (error, result) => {
         resolve(error === null ? result[0] === 1 : decodeError(error, 'not-ready'));
       };
       if (replica.isLeader) this.#execute(body, answer);
       else if (to === null) resolve(new QuorliteError('no-leader', 'leader not found'));
       else {
-        questions.ask({ to, topic: TOPIC.close, body, timeoutMs }, (reply) => {
+        rpc.ask({ to, topic: TOPIC.close, body, timeoutMs }, (reply) => {
           if (reply.kind === 'answered') answer(reply.error, reply.body);
           else if (reply.kind === 'lost') resolve(unknownOutcome(reply.reason));
           else resolve(new QuorliteError('no-leader', reply.reason));
@@ -76,7 +76,7 @@ export class Closing {
     });
   }
 
-  #execute(body: Uint8Array, answer: Ask): void {
+  #execute(body: Uint8Array, answer: Respond): void {
     const { replica, machine, clock } = this.#options;
     const reader = new ByteReader(body);
     const [closes, by, timeoutMs] = [reader.u8() === 1, reader.u53(), reader.u32()];

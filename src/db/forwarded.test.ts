@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { NO_BYTES } from '../base/bytes.ts';
+import { ManualClock } from '../base/manual-clock.ts';
 import type { CallHandler } from '../peer/calls.ts';
-import { ManualClock } from '../replica/clock.suite.ts';
 import type { Replica } from '../replica/replica.ts';
 import { NODE } from './parts.suite.ts';
-import type { Questions } from './questions.ts';
-import { Reading } from './read.ts';
+import { ReadService } from './read.ts';
 import { NO_BOUNDS } from './request.ts';
+import type { Rpc } from './rpc.ts';
 import { Writes } from './write.ts';
 
 const LIMIT_MS = 5000;
@@ -16,7 +16,7 @@ const LIMIT_MS = 5000;
 test('a forwarded request that the leader cannot decode is an error, not an empty answer', () => {
   const answers: unknown[] = [];
   const never = (): never => assert.fail('a malformed request must not be executed');
-  const questions: Questions = {
+  const rpc: Rpc = {
     ask: never,
     handle: (_topic, onQuestion) => {
       const answer = (error: string | null): void => void answers.push(error);
@@ -24,15 +24,15 @@ test('a forwarded request that the leader cannot decode is an error, not an empt
     },
   };
   const replica = { propose: never } as unknown as Replica;
-  const common = { ...NODE, replica, questions, clock: new ManualClock() };
+  const common = { ...NODE, replica, rpc, clock: new ManualClock() };
   const reads = {
     engine: { closedBy: 0, query: never, keep: never },
-    leaderPatienceMs: 0,
+    leaderWaitMs: 0,
     leaderContactAgeMs: () => 0,
   };
   // The constructors register the request handlers.
   assert(new Writes({ ...common, execute: never }));
-  assert(new Reading({ ...common, ...reads }));
+  assert(new ReadService({ ...common, ...reads }));
   assert.deepEqual(answers, [
     'invalid-request: Malformed forwarded request',
     'invalid-request: Malformed forwarded request',
@@ -42,7 +42,7 @@ test('a forwarded request that the leader cannot decode is an error, not an empt
 test("a forwarded request that times out still gets the leader's response", () => {
   const clock = new ManualClock();
   const replica = { isLeader: false, leadership: { leader: 'n1' } } as unknown as Replica;
-  const questions: Questions = {
+  const rpc: Rpc = {
     ask: ({ timeoutMs }, done) => {
       const answer = clock.after(timeoutMs, () => {
         late.cancel();
@@ -56,13 +56,13 @@ test("a forwarded request that times out still gets the leader's response", () =
     },
     handle: () => {},
   };
-  const common = { ...NODE, replica, questions, clock };
+  const common = { ...NODE, replica, rpc, clock };
   const never = (): never => assert.fail('a follower must not execute the request');
   const writes = new Writes({ ...common, execute: never });
-  const reads = new Reading({
+  const reads = new ReadService({
     ...common,
     engine: { closedBy: 0, query: never, keep: never },
-    leaderPatienceMs: 1000,
+    leaderWaitMs: 1000,
     leaderContactAgeMs: () => 0,
   });
   const ended: string[] = [];
@@ -81,13 +81,13 @@ test("a forwarded request that times out still gets the leader's response", () =
 
 test('a forwarded read is cancelled on the leader when the client disconnects', () => {
   const clock = new ManualClock();
-  const common = { ...NODE, clock, leaderPatienceMs: 1000, leaderContactAgeMs: () => 0 };
+  const common = { ...NODE, clock, leaderWaitMs: 1000, leaderContactAgeMs: () => 0 };
   const replicaOf = (isLeader: boolean): Replica =>
     ({ isLeader, isReady: isLeader, leadership: { leader: 'n1' } }) as unknown as Replica;
   const ended: string[] = [];
   let onQuestion: CallHandler = () => assert.fail('the leader registered no handler');
   assert(
-    new Reading({
+    new ReadService({
       ...common,
       replica: replicaOf(true),
       engine: {
@@ -95,13 +95,13 @@ test('a forwarded read is cancelled on the leader when the client disconnects', 
         query: () => () => void ended.push('the read'),
         keep: () => assert.fail(),
       },
-      questions: {
+      rpc: {
         ask: () => assert.fail('the leader must not forward'),
         handle: (_, on) => (onQuestion = on),
       },
     }),
   );
-  const follower = new Reading({
+  const follower = new ReadService({
     ...common,
     replica: replicaOf(false),
     engine: {
@@ -109,7 +109,7 @@ test('a forwarded read is cancelled on the leader when the client disconnects', 
       query: () => assert.fail('a follower must not run the read'),
       keep: () => assert.fail(),
     },
-    questions: {
+    rpc: {
       ask: ({ body }) =>
         onQuestion('n2', body, () => {}) ?? assert.fail('the read must be cancellable'),
       handle: () => {},
@@ -123,7 +123,7 @@ test('a forwarded read is cancelled on the leader when the client disconnects', 
       level: 'weak',
       timeoutMs: 5000,
       forward: true,
-      reader: { whenLeft: (left) => (leave = left) },
+      reader: { onDisconnect: (left) => (leave = left) },
     },
     {
       resolve: () => assert.fail('a cancelled read must not resolve'),

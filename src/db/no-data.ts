@@ -51,7 +51,7 @@ export const NO_DATA: DatabaseEngine = {
 export function noData(leader: NodeView | null): QuorliteError {
   const address = leader?.clientAddress ?? '';
   const other = address === '' ? 'another node' : `${leader?.id ?? ''} (${address})`;
-  const text = `Cannot serve the request: this node is a witness and has no data. Ask ${other}`;
+  const text = `Cannot serve the request: this node is a witness and has no data. Respond ${other}`;
   return new QuorliteError('no-data', text);
 }
 

@@ -32,7 +32,7 @@ export interface NodeOptions extends Participation {
    */
   readonly bootstrapExpect: number;
   /** Whether the join addresses are supplied later, by service discovery. */
-  readonly isGuided: boolean;
+  readonly usesDiscovery: boolean;
   /** Initial content for a new cluster's main database, or null. */
   readonly initialFile: InitialFile | null;
   /** URL of the module with user-defined SQL functions, or null. */

@@ -28,12 +28,12 @@ import type { DatabaseGate } from './database-gate.ts';
 import { decodeError } from './forward.ts';
 import { NO_DATA } from './no-data.ts';
 import type { InitialFile, NodeOptions } from './node.ts';
-import { questionsOver } from './questions-over-calls.ts';
-import { Reading } from './read.ts';
+import { ReadService } from './read.ts';
 import { ReplicatedDatabase } from './replicated-database.ts';
 import { replicatedPart } from './replicated-part.ts';
 import { type NodeReport, reportOf, type ReportParts } from './report.ts';
 import type { DatabaseStatus } from './request.ts';
+import { questionsOver } from './rpc-over-calls.ts';
 import { databaseStatus } from './status.ts';
 import { Verification } from './verify.ts';
 import { Writes } from './write.ts';
@@ -234,7 +234,7 @@ export class DatabaseNode {
     gate.wait(() => ({
       ...this.status(null),
       group,
-      appliedIndex: host.groups.restingIndex(group),
+      appliedIndex: host.groups.closedLastIndex(group),
     }));
     host.whenConfigured(() => {
       const isFirst = group === FIRST_GROUP;
@@ -385,11 +385,11 @@ export class DatabaseNode {
     const { electionTimeoutMs, trailingBytes, transactionLimits: limits } = this.#options;
     const { replica, transfers } = group;
     const machine = this.#machines.get(group.id) ?? NO_DATA;
-    const questions = questionsOver(calls, group.id);
+    const rpc = questionsOver(calls, group.id);
     // How long a request waits for a leader. This is long enough for an election to finish.
-    const leaderPatienceMs = 3 * electionTimeoutMs;
+    const leaderWaitMs = 3 * electionTimeoutMs;
     const self = (): NodeId => host.self.id;
-    const common = { self, replica, questions, clock, random, limits };
+    const common = { self, replica, rpc, clock, random, limits };
     return new ReplicatedDatabase({
       self: () => host.self,
       version: VERSION,
@@ -398,34 +398,34 @@ export class DatabaseNode {
         ...common,
         execute: (work, deadline, terms) => machine.execute(work, deadline, terms),
       }),
-      reads: new Reading({
+      reads: new ReadService({
         ...common,
         engine: machine,
-        leaderPatienceMs,
+        leaderWaitMs,
         durations: host.measures.reads,
         leaderContactAgeMs: () => replica.core.leaderContactAge(clock.now()),
       }),
-      verification: new Verification({ self, replica, machine, questions, clock }),
+      verification: new Verification({ self, replica, machine, rpc, clock }),
       changes: new Changes({
         self,
         replica,
-        questions,
+        rpc,
         clock,
         kept: machine.changes,
         show: this.#options.showChanges,
       }),
-      questions,
+      rpc,
       cluster: () => host.config,
       requests: host.requests,
       transfers,
       clock,
-      leaderPatienceMs,
+      leaderWaitMs,
       trailingBytes,
       backup: (job, settle) => machine.backup(job, settle),
       copy: (path, done) => {
         machine.snapshot(path, done);
       },
-      closing: new Closing({ replica, machine, questions, clock }),
+      closing: new Closing({ replica, machine, rpc, clock }),
       onlyReads: (statements, rights) =>
         !replica.isOutside && machine.onlyReads(statements, rights),
       connected: () => transport.connected(),

@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { encodeText, NO_BYTES } from '../base/bytes.ts';
+import { ManualClock } from '../base/manual-clock.ts';
 import type { ReadLevel } from '../base/read-level.ts';
 import { AppliedWaits } from '../replica/applied-waits.ts';
-import { ManualClock } from '../replica/clock.suite.ts';
 import type { ReadOutcome } from '../replica/outcome.ts';
 import type { Pending } from '../replica/proposals.ts';
 import type { Replica } from '../replica/replica.ts';
 import { NODE } from './parts.suite.ts';
-import { Reading } from './read.ts';
+import { ReadService } from './read.ts';
 import { NO_BOUNDS } from './request.ts';
 import { WAITING_MAX } from './waiting.ts';
 
@@ -42,7 +42,7 @@ function read(
     isLeader: true,
     leadership: { leader: 'n1' },
     waiting: state.waiting ?? 0,
-    whenLedAnew: () => () => {},
+    whenLeaderChanges: () => () => {},
     applied: 7,
     // A majority never confirms the leader's commit index.
     read: (_deadline: number, done: (outcome: ReadOutcome) => void) => {
@@ -58,7 +58,7 @@ function read(
       );
     },
   });
-  const reading = new Reading({
+  const reading = new ReadService({
     ...NODE,
     replica: replica as unknown as Replica,
     engine: {
@@ -69,9 +69,9 @@ function read(
         return () => {};
       },
     },
-    questions: { ask: () => assert.fail('the leader must not forward'), handle: () => {} },
+    rpc: { ask: () => assert.fail('the leader must not forward'), handle: () => {} },
     clock,
-    leaderPatienceMs: 1000,
+    leaderWaitMs: 1000,
     leaderContactAgeMs: () => 0,
   });
   reading.read(
@@ -82,7 +82,7 @@ function read(
       ...NO_BOUNDS,
       ...bounds,
       forward: true,
-      reader: { whenLeft: (left) => (leave = left) },
+      reader: { onDisconnect: (left) => (leave = left) },
     },
     {
       resolve: ({ body }) => {

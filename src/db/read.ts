@@ -33,8 +33,8 @@ import {
   type TransactionLimits,
 } from './open-transactions.ts';
 import { errorOf, isLeaderChanging } from './outcome-errors.ts';
-import type { Ask, Questions } from './questions.ts';
 import { NO_BOUNDS, type ReadRequest } from './request.ts';
+import type { Respond, Rpc } from './rpc.ts';
 import { tryAgain } from './try-again.ts';
 import { rejectIfOverloaded } from './waiting.ts';
 import type { WrittenReply } from './write.ts';
@@ -88,17 +88,17 @@ export interface EngineRead {
   readonly channel?: SharedArrayBuffer | undefined;
 }
 
-/** The settings and dependencies of `Reading`. */
+/** The settings and dependencies of `ReadService`. */
 export interface ReadsOptions {
   readonly self: () => NodeId;
   readonly random: Random;
   readonly limits: TransactionLimits;
   readonly replica: Replica;
   readonly engine: ReadEngine;
-  readonly questions: Questions;
+  readonly rpc: Rpc;
   readonly clock: Clock;
   /** How long to look for a leader before giving up. */
-  readonly leaderPatienceMs: number;
+  readonly leaderWaitMs: number;
   /** Records the duration of each read executed on this node. */
   readonly durations: Histogram;
   /** Returns the milliseconds since the last contact with a leader. */
@@ -106,7 +106,7 @@ export interface ReadsOptions {
 }
 
 /** Serves reads at the requested consistency level, locally or through the leader. */
-export class Reading {
+export class ReadService {
   readonly #options: ReadsOptions;
   readonly #kept: OpenTransactions<ReadTransaction>;
   /** This node has applied every entry that was committed before this time. */
@@ -121,7 +121,7 @@ export class Reading {
         kept.release();
       },
     });
-    options.questions.handle(TOPIC.read, (_from, body, answer) => this.#onForwarded(body, answer));
+    options.rpc.handle(TOPIC.read, (_from, body, answer) => this.#onForwarded(body, answer));
   }
 
   /** Runs a read, cancelling it if the client disconnects. `settle` is called exactly once. */
@@ -129,7 +129,7 @@ export class Reading {
     const open = new OpenRead(settle);
     this.#begin(request, open);
     if (open.isOver) return;
-    request.reader?.whenLeft(() => {
+    request.reader?.onDisconnect(() => {
       open.giveUp();
     });
   }
@@ -146,7 +146,7 @@ export class Reading {
     }
     const now = this.#options.clock.now();
     const deadline = now + request.timeoutMs;
-    const leaderDeadline = now + this.#options.leaderPatienceMs;
+    const leaderDeadline = now + this.#options.leaderWaitMs;
     if (replica.isWitness || replica.isOutside) {
       // This node has no data, so it forwards the read. A forwarded read cannot carry staleness
       // limits, so upgrade level `none` to `linearizable`, which satisfies any limit.
@@ -234,14 +234,14 @@ export class Reading {
 
   /** Runs a read that must see every write committed at least `freshnessMs` ago. */
   #fresh(request: ReadRequest, deadline: number, open: OpenRead): void {
-    const { clock, replica, leaderPatienceMs } = this.#options;
+    const { clock, replica, leaderWaitMs } = this.#options;
     const now = clock.now();
     if (now - this.#completeMs <= request.freshnessMs) {
       this.#local(request, deadline, 0, open);
       return;
     }
     if (rejectIfOverloaded(replica, open)) return;
-    open.endWait = replica.read(Math.min(deadline, now + leaderPatienceMs), ({ kind }) => {
+    open.endWait = replica.read(Math.min(deadline, now + leaderWaitMs), ({ kind }) => {
       if (kind === 'ready') {
         this.#completeMs = Math.max(this.#completeMs, now);
         this.#local(request, deadline, 0, open);
@@ -319,13 +319,13 @@ export class Reading {
   }
 
   #forward(leader: NodeId, request: ReadRequest, until: Deadlines, open: OpenRead): void {
-    const { clock, questions } = this.#options;
+    const { clock, rpc } = this.#options;
     const timeoutMs = Math.max(1, Math.ceil(until.deadline - clock.now()));
     const { transaction = null, mayStayOpen = false } = request;
     const forwarded = { ...request, timeoutMs, transaction, mayStayOpen };
     const body = encodeForwardedRead(forwarded);
     const question = { to: leader, topic: TOPIC.read, body, timeoutMs: timeoutMs + ANSWER_MS };
-    open.endWait = questions.ask(question, (answer) => {
+    open.endWait = rpc.ask(question, (answer) => {
       if (open.isOver) return;
       if (answer.kind !== 'answered') {
         // A standalone read can be retried elsewhere. A read in a transaction cannot, because the
@@ -423,7 +423,7 @@ export class Reading {
     held.state.kept.release();
   }
 
-  #onForwarded(body: Uint8Array, answer: Ask): (() => void) | undefined {
+  #onForwarded(body: Uint8Array, answer: Respond): (() => void) | undefined {
     const forwarded = decodeForwardedRead(body);
     if (forwarded instanceof QuorliteError) {
       answer(encodeError(forwarded), NO_BYTES);

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { QuorliteError } from '../base/errors.ts';
+import { ManualClock } from '../base/manual-clock.ts';
 import type { Settle } from '../base/settle.ts';
 import type { Value, Work } from '../command/command.ts';
 import { STATEMENTS_MAX } from '../command/limits.ts';
-import { ManualClock } from '../replica/clock.suite.ts';
 import { type DatabaseParts, ReplicatedDatabase } from './replicated-database.ts';
 import { NO_BOUNDS } from './request.ts';
 import type { WrittenReply } from './write.ts';

@@ -24,8 +24,7 @@ import { decodeError } from './forward.ts';
 import type { GroupDatabase } from './group-database.ts';
 import { noData, outsideChain } from './no-data.ts';
 import { onlyReads } from './open-transactions.ts';
-import type { Questions } from './questions.ts';
-import type { Reading } from './read.ts';
+import type { ReadService } from './read.ts';
 import {
   type Backup,
   type BackupRequest,
@@ -37,6 +36,7 @@ import {
   type Reply,
   type WriteRequest,
 } from './request.ts';
+import type { Rpc } from './rpc.ts';
 import type { Verification, Verified, VerifyRequest } from './verify.ts';
 import type { Writes, WrittenReply } from './write.ts';
 
@@ -76,17 +76,17 @@ export interface DatabaseParts {
   readonly version: string;
   readonly replica: Replica;
   readonly writes: Writes;
-  readonly reads: Reading;
+  readonly reads: ReadService;
   readonly verification: Verification;
   readonly changes: Changes;
-  readonly questions: Questions;
+  readonly rpc: Rpc;
   /** Returns the cluster configuration. */
   readonly cluster: () => Config;
   readonly requests: ClusterRequests;
   readonly transfers: Transfers;
   readonly clock: Clock;
   /** How long to look for a leader before giving up. */
-  readonly leaderPatienceMs: number;
+  readonly leaderWaitMs: number;
   readonly trailingBytes: number;
   readonly backup: BackUp;
   readonly copy: Machine['snapshot'];
@@ -117,7 +117,7 @@ export class ReplicatedDatabase implements GroupDatabase {
         return;
       }
       const now = this.#parts.clock.now();
-      const leaderDeadline = now + this.#parts.leaderPatienceMs;
+      const leaderDeadline = now + this.#parts.leaderWaitMs;
       this.#parts.writes.write(
         {
           work,
@@ -330,12 +330,12 @@ export class ReplicatedDatabase implements GroupDatabase {
   }
 
   #measure(view: NodeView, timeoutMs: number): Promise<NodeView> {
-    const { clock, questions, replica, self } = this.#parts;
+    const { clock, rpc, replica, self } = this.#parts;
     if (view.id === self().id) return Promise.resolve({ ...view, appliedIndex: replica.applied });
     if (!view.reachable) return Promise.resolve(view);
     const startedAt = clock.now();
     return new Promise((resolve) => {
-      questions.ask({ to: view.id, topic: TOPIC.ping, body: NO_BYTES, timeoutMs }, (answer) => {
+      rpc.ask({ to: view.id, topic: TOPIC.ping, body: NO_BYTES, timeoutMs }, (answer) => {
         const roundTripMs = clock.now() - startedAt;
         if (answer.kind === 'answered')
           resolve({ ...view, roundTripMs, ...decodePong(answer.body) });

@@ -16,7 +16,7 @@ export function tryAgain(
     endWait();
     again();
   });
-  const endWait = replica.whenLedAnew(() => {
+  const endWait = replica.whenLeaderChanges(() => {
     timer.cancel();
     again();
   });

@@ -2,21 +2,21 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { ByteWriter, encodeText, NO_BYTES } from '../base/bytes.ts';
+import { ManualClock } from '../base/manual-clock.ts';
 import { PLAIN_ROLE } from '../raft/config.ts';
-import { ManualClock } from '../replica/clock.suite.ts';
 import type { Replica } from '../replica/replica.ts';
 import { TOPIC } from '../replica/topics.ts';
-import type { Answer } from './questions.ts';
+import type { RpcOutcome } from './rpc.ts';
 import { Verification, type Verified } from './verify.ts';
 
-const NOT_SENT: Answer = { kind: 'not-sent', reason: 'n2 is not connected' };
-const LOST: Answer = { kind: 'lost', reason: 'The connection to n2 ended' };
-const ANSWERED: Answer = { kind: 'answered', error: null, body: encodeText('ab') };
+const NOT_SENT: RpcOutcome = { kind: 'not-sent', reason: 'n2 is not connected' };
+const LOST: RpcOutcome = { kind: 'lost', reason: 'The connection to n2 ended' };
+const ANSWERED: RpcOutcome = { kind: 'answered', error: null, body: encodeText('ab') };
 
 /** A scenario in which n1 compares itself with n2. */
 interface Scenario {
   /** The responses of n2, in order. The last one repeats. */
-  readonly answers: readonly Answer[];
+  readonly answers: readonly RpcOutcome[];
   readonly full?: boolean;
   /** Whether the database of n1 is damaged. */
   readonly damaged?: boolean;
@@ -51,7 +51,7 @@ function verify({ answers, full = false, damaged = false }: Scenario): {
         settle.resolve('content');
       },
     },
-    questions: {
+    rpc: {
       ask: ({ topic }, done) => {
         topics.push(topic);
         const answer = left.length > 1 ? left.shift() : left[0];
@@ -108,8 +108,12 @@ test('verify() soon gives up on an unreachable node', () => {
 });
 
 test('verify() asks the leader to pin the state before the nodes hash it', () => {
-  const held: Answer = { kind: 'answered', error: null, body: new ByteWriter(8).u53(12).copy() };
-  const told: Answer = { kind: 'answered', error: null, body: encodeText('content') };
+  const held: RpcOutcome = {
+    kind: 'answered',
+    error: null,
+    body: new ByteWriter(8).u53(12).copy(),
+  };
+  const told: RpcOutcome = { kind: 'answered', error: null, body: encodeText('content') };
   const { nodes, topics } = verify({ answers: [held, told], full: true });
   assert.deepEqual(topics, [TOPIC.hold, TOPIC.digest]);
   assert.deepEqual(nodes, [
@@ -119,7 +123,7 @@ test('verify() asks the leader to pin the state before the nodes hash it', () =>
 });
 
 test('verify() reports an error and no hash for a damaged database', () => {
-  const refused: Answer = { kind: 'answered', error: 'it is damaged, too', body: NO_BYTES };
+  const refused: RpcOutcome = { kind: 'answered', error: 'it is damaged, too', body: NO_BYTES };
   const { nodes } = verify({ answers: [refused], damaged: true });
   assert.deepEqual(
     nodes.map(([id, hash]) => [id, hash]),

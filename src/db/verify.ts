@@ -10,8 +10,8 @@ import type { Replica } from '../replica/replica.ts';
 import { TOPIC } from '../replica/topics.ts';
 import { decodeError, encodeError } from './forward.ts';
 import { errorOf } from './outcome-errors.ts';
-import type { Ask, Questions } from './questions.ts';
 import type { NodeChecksum } from './request.ts';
+import type { Respond, Rpc } from './rpc.ts';
 
 /** How long to wait for a disconnected node to reconnect. */
 const RECONNECT_MS = 2000;
@@ -40,7 +40,7 @@ export interface VerificationOptions {
   readonly self: () => NodeId;
   readonly replica: Replica;
   readonly machine: VerifiableMachine;
-  readonly questions: Questions;
+  readonly rpc: Rpc;
   readonly clock: Clock;
 }
 
@@ -61,10 +61,10 @@ export class Verification {
 
   constructor(options: VerificationOptions) {
     this.#options = options;
-    options.questions.handle(TOPIC.digest, (_from, body, answer) => {
+    options.rpc.handle(TOPIC.digest, (_from, body, answer) => {
       this.#onAsked(body, answer);
     });
-    options.questions.handle(TOPIC.hold, (_from, body, answer) => {
+    options.rpc.handle(TOPIC.hold, (_from, body, answer) => {
       this.#onHold(body, answer);
     });
   }
@@ -104,7 +104,7 @@ export class Verification {
    * index of that entry.
    */
   #hold(deadline: number, settle: Settle<number>): void {
-    const { replica, machine, questions, clock } = this.#options;
+    const { replica, machine, rpc, clock } = this.#options;
     const { leader } = replica.leadership;
     if (replica.isLeader) {
       const run = (): Uint8Array => {
@@ -121,7 +121,7 @@ export class Verification {
     } else {
       const timeoutMs = Math.max(1, Math.ceil(deadline - clock.now()));
       const body = new ByteWriter(4).u32(timeoutMs).copy();
-      questions.ask({ to: leader, topic: TOPIC.hold, body, timeoutMs }, (answer) => {
+      rpc.ask({ to: leader, topic: TOPIC.hold, body, timeoutMs }, (answer) => {
         const index = answer.kind === 'answered' ? new ByteReader(answer.body).u53() : 0;
         if (answer.kind !== 'answered') settle.reject(new QuorliteError('timeout', answer.reason));
         else if (answer.error !== null) settle.reject(decodeError(answer.error, 'not-ready'));
@@ -130,7 +130,7 @@ export class Verification {
     }
   }
 
-  #onHold(body: Uint8Array, answer: Ask): void {
+  #onHold(body: Uint8Array, answer: Respond): void {
     const { replica, clock } = this.#options;
     if (!replica.isLeader) {
       answer('not-leader: This node is not the leader', NO_BYTES);
@@ -163,7 +163,7 @@ export class Verification {
 
   #hashOf(member: Member, request: RetriedHashRequest, done: (result: HashResult) => void): void {
     const { index, deadline, full, retryDeadline } = request;
-    const { self, questions, clock } = this.#options;
+    const { self, rpc, clock } = this.#options;
     if (member.id === self()) {
       this.#own(request, {
         resolve: (hash) => {
@@ -181,7 +181,7 @@ export class Verification {
       .u32(Math.ceil(timeoutMs))
       .u8(full ? 1 : 0)
       .copy();
-    questions.ask({ to: member.id, topic: TOPIC.digest, body, timeoutMs }, (answer) => {
+    rpc.ask({ to: member.id, topic: TOPIC.digest, body, timeoutMs }, (answer) => {
       if (answer.kind !== 'answered') {
         if (clock.now() >= retryDeadline) done({ hash: null, error: answer.reason });
         else {
@@ -194,7 +194,7 @@ export class Verification {
     });
   }
 
-  #onAsked(body: Uint8Array, answer: Ask): void {
+  #onAsked(body: Uint8Array, answer: Respond): void {
     const reader = new ByteReader(body);
     const index = reader.u53();
     const deadline = this.#options.clock.now() + reader.u32();

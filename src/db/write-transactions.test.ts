@@ -29,7 +29,7 @@ function setUpLeader(known: Uint8Array | QuorliteError = NO_BYTES): {
     ...NODE,
     limits: { idleMs: 60_000, totalMs: 60_000 },
     replica: leader.replica,
-    questions: { ask: () => assert.fail('the leader must not forward'), handle: () => {} },
+    rpc: { ask: () => assert.fail('the leader must not forward'), handle: () => {} },
     clock: group.clock,
     execute: (work, _deadline, { key }) => {
       if (key !== null) return known;

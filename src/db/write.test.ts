@@ -3,21 +3,21 @@ import { test } from 'node:test';
 
 import { NO_BYTES } from '../base/bytes.ts';
 import { QuorliteError } from '../base/errors.ts';
+import { ManualClock } from '../base/manual-clock.ts';
 import type { RequestKey } from '../command/request-key.ts';
-import { ManualClock } from '../replica/clock.suite.ts';
 import type { ProposalOutcome } from '../replica/outcome.ts';
 import type { Pending } from '../replica/proposals.ts';
 import type { Replica } from '../replica/replica.ts';
 import { NODE } from './parts.suite.ts';
-import type { Answer } from './questions.ts';
+import type { RpcOutcome } from './rpc.ts';
 import { WAITING_MAX } from './waiting.ts';
 import { Writes } from './write.ts';
 
-const NOT_SENT: Answer = { kind: 'not-sent', reason: 'n1 is not connected' };
-const LOST: Answer = { kind: 'lost', reason: 'The connection to n1 ended' };
-const NOT_LEADER: Answer = { kind: 'answered', error: 'not-leader: no', body: NO_BYTES };
+const NOT_SENT: RpcOutcome = { kind: 'not-sent', reason: 'n1 is not connected' };
+const LOST: RpcOutcome = { kind: 'lost', reason: 'The connection to n1 ended' };
+const NOT_LEADER: RpcOutcome = { kind: 'answered', error: 'not-leader: no', body: NO_BYTES };
 
-const FULL: Answer = { kind: 'answered', error: 'disk-full: no', body: NO_BYTES };
+const FULL: RpcOutcome = { kind: 'answered', error: 'disk-full: no', body: NO_BYTES };
 const KEY = { client: 'c', number: 1, received: 0, since: 0, digest: '' };
 const WRITE = {
   work: { statements: [], transaction: false, rows: false, format: 1 },
@@ -28,7 +28,7 @@ const WRITE = {
 
 /** Forwards a write from a follower to n1. Returns the outcome and the number of attempts. */
 function forward(
-  answers: readonly Answer[],
+  answers: readonly RpcOutcome[],
   {
     waiting = 0,
     mayForward = true,
@@ -45,10 +45,10 @@ function forward(
     replica: {
       isLeader: false,
       leadership: { leader: 'n1' },
-      whenLedAnew: () => () => {},
+      whenLeaderChanges: () => () => {},
       waiting,
     } as unknown as Replica,
-    questions: {
+    rpc: {
       ask: (_question, done) => {
         const answer = left.shift() ?? NOT_SENT;
         if (answer.kind !== 'not-sent') sent++;
@@ -91,13 +91,13 @@ test('write() with an idempotency key reports an unknown outcome if the retry is
     ended: ['unknown-outcome'],
     sent: 3,
   });
-  const unknown: Answer = { kind: 'answered', error: 'unknown-outcome: no', body: NO_BYTES };
+  const unknown: RpcOutcome = { kind: 'answered', error: 'unknown-outcome: no', body: NO_BYTES };
   assert.deepEqual(forward([unknown, FULL], { key }), { ended: ['unknown-outcome'], sent: 2 });
   assert.deepEqual(forward([FULL], { key }), { ended: ['disk-full'], sent: 1 });
 });
 
 test('write() asks the leader whether a COMMIT succeeded if its transaction has ended', () => {
-  const over: Answer = { kind: 'answered', error: 'transaction-ended: no', body: NO_BYTES };
+  const over: RpcOutcome = { kind: 'answered', error: 'transaction-ended: no', body: NO_BYTES };
   const given = { key: KEY, transaction: 'x@n1' };
   assert.deepEqual(forward([over, FULL], given), { ended: ['unknown-outcome'], sent: 2 });
   assert.deepEqual(forward([over], { ...given, key: null }), {
@@ -107,7 +107,7 @@ test('write() asks the leader whether a COMMIT succeeded if its transaction has 
 });
 
 test('write() tells its client that the leader needs a newer version', () => {
-  const older: Answer = { kind: 'answered', error: 'wrong-version: newer', body: NO_BYTES };
+  const older: RpcOutcome = { kind: 'answered', error: 'wrong-version: newer', body: NO_BYTES };
   assert.deepEqual(forward([older]), { ended: ['wrong-version'], sent: 1 });
 });
 
@@ -136,7 +136,7 @@ test('write() reports that a request was executed before only if that execution 
     new Writes({
       ...NODE,
       replica: { isLeader: true, propose } as unknown as Replica,
-      questions: { ask: () => assert.fail('the leader must not forward'), handle: () => {} },
+      rpc: { ask: () => assert.fail('the leader must not forward'), handle: () => {} },
       clock: new ManualClock(),
       execute: () => new QuorliteError('already-done', ''),
     }).write(

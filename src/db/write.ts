@@ -7,7 +7,7 @@ import { type Reader, WaitingReader } from '../base/reader.ts';
 import type { Settle } from '../base/settle.ts';
 import type { Work } from '../command/command.ts';
 import type { RequestKey } from '../command/request-key.ts';
-import type { CommandTerms } from '../machine/machine.ts';
+import type { ExecutionOptions } from '../machine/machine.ts';
 import { ROLLBACK } from '../machine/rollback.ts';
 import type { ProposalOutcome } from '../replica/outcome.ts';
 import type { Transaction } from '../replica/proposals.ts';
@@ -31,7 +31,7 @@ import {
   type TransactionLimits,
 } from './open-transactions.ts';
 import { errorOf, isLeaderChanging, notLeader, unknownOutcome } from './outcome-errors.ts';
-import type { Ask, Questions } from './questions.ts';
+import type { Respond, Rpc } from './rpc.ts';
 import { tryAgain } from './try-again.ts';
 import { rejectIfOverloaded } from './waiting.ts';
 
@@ -61,7 +61,7 @@ export interface OutgoingWrite {
 export type Execute = (
   work: Work,
   deadline: number,
-  terms: CommandTerms,
+  terms: ExecutionOptions,
 ) => Uint8Array | QuorliteError | null;
 
 /** Timeout for rolling back an abandoned transaction, which blocks other writes. */
@@ -79,7 +79,7 @@ export interface WrittenReply extends ForwardedReply {
  */
 export class Writes {
   readonly #replica: Replica;
-  readonly #questions: Questions;
+  readonly #rpc: Rpc;
   readonly #clock: Clock;
   readonly #execute: Execute;
   readonly #self: () => NodeId;
@@ -88,14 +88,14 @@ export class Writes {
   constructor(options: {
     readonly self: () => NodeId;
     readonly replica: Replica;
-    readonly questions: Questions;
+    readonly rpc: Rpc;
     readonly clock: Clock;
     readonly random: Random;
     readonly execute: Execute;
     readonly limits: TransactionLimits;
   }) {
     this.#replica = options.replica;
-    this.#questions = options.questions;
+    this.#rpc = options.rpc;
     this.#clock = options.clock;
     this.#execute = options.execute;
     this.#self = options.self;
@@ -106,9 +106,7 @@ export class Writes {
         this.#rollBack(transaction);
       },
     });
-    options.questions.handle(TOPIC.propose, (_from, body, answer) =>
-      this.#onForwarded(body, answer),
-    );
+    options.rpc.handle(TOPIC.propose, (_from, body, answer) => this.#onForwarded(body, answer));
   }
 
   /** Runs `write`; `settle` is called exactly once. */
@@ -282,7 +280,7 @@ export class Writes {
     const timeoutMs = Math.max(1, Math.ceil(write.deadline - this.#clock.now()));
     const body = encodeForwardedWrite({ ...write, timeoutMs });
     const question = { to: leader, topic: TOPIC.propose, body, timeoutMs: timeoutMs + ANSWER_MS };
-    const leave = this.#questions.ask(question, (answer) => {
+    const leave = this.#rpc.ask(question, (answer) => {
       if (answer.kind === 'not-sent') {
         const ended = transactionEnded(`it is open on node ${leader}, which cannot be reached`);
         if (transaction === null) this.#wait(write, settle);
@@ -301,7 +299,7 @@ export class Writes {
         else this.#fail(write, error, settle);
       }
     });
-    write.reader?.whenLeft(leave);
+    write.reader?.onDisconnect(leave);
   }
 
   /** Handles the failure of a submitted write: retries it if that is safe, otherwise rejects. */
@@ -339,7 +337,7 @@ export class Writes {
     });
   }
 
-  #onForwarded(body: Uint8Array, answer: Ask): (() => void) | undefined {
+  #onForwarded(body: Uint8Array, answer: Respond): (() => void) | undefined {
     const forwarded = decodeForwardedWrite(body);
     if (forwarded instanceof QuorliteError) {
       answer(encodeError(forwarded), NO_BYTES);

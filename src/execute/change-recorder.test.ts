@@ -7,7 +7,7 @@ import type { Connection } from '../engine/connection.ts';
 import { openEmpty, PatchedFiles, select } from '../engine/database.suite.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../result/format.ts';
 import { ChangeRecorder } from './change-recorder.ts';
-import { parse, type Said, statementOf } from './client.suite.ts';
+import { parse, type TestStatement, statementOf } from './client.suite.ts';
 import { apply } from './follow.suite.ts';
 import { Runner } from './runner.ts';
 import { schemaOf } from './schema.ts';
@@ -23,7 +23,7 @@ class Followed {
   readonly recorder = new ChangeRecorder(1000);
   readonly runner = new Runner(this.connection, () => 0, this.recorder);
 
-  run(said: readonly Said[], more: Partial<Work & Limits> = {}): unknown[] {
+  run(said: readonly TestStatement[], more: Partial<Work & Limits> = {}): unknown[] {
     const statements = said.map(statementOf);
     const work = { statements, transaction: false, rows: true, format: FORMAT, ...more } as const;
     const outcome = this.runner.run({ mode: 'write', ...work }, { ...DEFAULT_LIMITS, ...more });

@@ -13,7 +13,7 @@ import { DEFAULT_LIMITS, type Done, type Limits, type Unfinished, type Work } fr
 type Named = Readonly<Record<string, Value>>;
 
 /** Test shorthand for a statement: either an SQL string, or the SQL and its parameter values. */
-export type Said = string | readonly [sql: string, ...values: (Value | Named)[]];
+export type TestStatement = string | readonly [sql: string, ...values: (Value | Named)[]];
 
 /** The options of a request, apart from its statements. */
 export type Options = Partial<Omit<Work, 'statements' | 'format'> & ResultFormat & Limits>;
@@ -36,7 +36,7 @@ export class Client {
   }
 
   /** Sends a request; returns its results, parsed. */
-  run(said: readonly Said[], options: Options = {}): unknown[] {
+  run(said: readonly TestStatement[], options: Options = {}): unknown[] {
     const outcome = this.try(said, options);
     assert.equal(outcome.kind, 'done');
     return parse(outcome.results);
@@ -46,7 +46,7 @@ export class Client {
    * Runs a request, or resumes it at `from`. The outcome is `Unfinished` if the request exceeds its
    * budget.
    */
-  try(said: readonly Said[], options: Options = {}, from?: Unfinished): Done | Unfinished {
+  try(said: readonly TestStatement[], options: Options = {}, from?: Unfinished): Done | Unfinished {
     const { protocol = 'rqlite', mayStayOpen = false } = options;
     const { describes = false, mode = 'write', rows = false, transaction = false } = options;
     const { rights } = options;
@@ -71,7 +71,7 @@ export function parse(results: Uint8Array): unknown[] {
 }
 
 /** Converts the shorthand `said` to a `Statement`. */
-export function statementOf(said: Said): Statement {
+export function statementOf(said: TestStatement): Statement {
   if (typeof said === 'string') return { sql: said, positional: [], named: [] };
   const [sql, ...values] = said;
   return {

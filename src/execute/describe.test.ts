@@ -2,10 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { readHranaResults } from '../result/hrana-results.ts';
-import { Client, type Options, type Said } from './client.suite.ts';
+import { Client, type Options, type TestStatement } from './client.suite.ts';
 
 /** Runs a request, and returns its results in the Hrana format. */
-function run(client: Client, statements: readonly Said[], options: Options = {}): unknown[] {
+function run(
+  client: Client,
+  statements: readonly TestStatement[],
+  options: Options = {},
+): unknown[] {
   const outcome = client.try(statements, { protocol: 'hrana', ...options });
   assert.equal(outcome.kind, 'done');
   return readHranaResults(outcome.results).map(

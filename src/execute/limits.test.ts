@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import fc from 'fast-check';
 
-import { Client, type Options, parse, type Said } from './client.suite.ts';
+import { Client, type Options, parse, type TestStatement } from './client.suite.ts';
 import type { Budget } from './work.ts';
 
 /** Returns a WITH clause whose table `c(n)` counts from 1 to `last`, or endlessly by default. */
@@ -126,7 +126,8 @@ test('run() exceeds its budget when short SQL compiles to very long bytecode', (
     `CREATE TABLE t(c0, ${names.join()})`,
     `CREATE TABLE u(a CHECK (${checks.join(' AND ')}))`,
   ]);
-  const kindOf = (...statements: Said[]): string => client.try(statements, { budget: PLENTY }).kind;
+  const kindOf = (...statements: TestStatement[]): string =>
+    client.try(statements, { budget: PLENTY }).kind;
   assert.equal(kindOf('SELECT c3 FROM t'), 'done');
   assert.equal(kindOf('SELECT c12 FROM t'), 'unfinished');
   assert.equal(kindOf(['INSERT INTO u VALUES (?)', 'a']), 'done');
@@ -153,7 +154,7 @@ test('run() under a budget can modify a virtual table, but not search it', () =>
 
 test('run() never interrupts a statement that has already committed', () => {
   // SQLite calls the progress handler even after the statement is complete.
-  const insert: Said = ['INSERT INTO t VALUES (abs(?))', 1n];
+  const insert: TestStatement = ['INSERT INTO t VALUES (abs(?))', 1n];
   const statements = Array.from({ length: 100 }, () => insert);
   const kinds = Array.from({ length: 16 }, (_, ms) => {
     const client = new Client();
@@ -249,7 +250,7 @@ test('run() stops at a statement that exceeds the budget, and keeps earlier ones
 test('run() resumes on another connection with the same rowid and change count', () => {
   const client = new Client();
   client.run(['CREATE TABLE t(id INTEGER PRIMARY KEY, a, b)', 'CREATE TABLE u(a)']);
-  const statements: readonly Said[] = [
+  const statements: readonly TestStatement[] = [
     'INSERT INTO t(id, a) VALUES (70, 1), (71, 1), (72, 1)',
     [
       `INSERT INTO u VALUES (?); INSERT INTO t(a, b)

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { Client, type Said } from './client.suite.ts';
+import { Client, type TestStatement } from './client.suite.ts';
 
 /**
  * Creates a table `m` and runs the statements. Returns the first error, or else the rows of `m`.
  */
-function stored(...statements: readonly Said[]): unknown {
+function stored(...statements: readonly TestStatement[]): unknown {
   const client = new Client();
   client.run(['CREATE TABLE m(a, b, c)']);
   const failed = client.run(statements).find((result) => JSON.stringify(result).includes('error'));

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { Client, type Said } from './client.suite.ts';
+import { Client, type TestStatement } from './client.suite.ts';
 import { DEFAULT_LIMITS } from './work.ts';
 
 /** A client with the table `t(id INTEGER PRIMARY KEY, a UNIQUE)`. */
-function withTable(...more: readonly Said[]): Client {
+function withTable(...more: readonly TestStatement[]): Client {
   const client = new Client();
   client.run(['CREATE TABLE t(id INTEGER PRIMARY KEY, a UNIQUE)', ...more]);
   return client;

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { Client, type Said } from './client.suite.ts';
+import { Client, type TestStatement } from './client.suite.ts';
 import type { Unfinished } from './work.ts';
 
 /** A client with the table `t(id INTEGER PRIMARY KEY, a UNIQUE)`. */
-function withTable(...more: readonly Said[]): Client {
+function withTable(...more: readonly TestStatement[]): Client {
   const client = new Client();
   client.run(['CREATE TABLE t(id INTEGER PRIMARY KEY, a UNIQUE)', ...more]);
   return client;
@@ -146,7 +146,11 @@ const BUDGET = {
 };
 
 /** Sends a request that may leave a transaction open; returns whether it did. */
-function isOpenAfter(client: Client, statements: readonly Said[], from?: Unfinished): boolean {
+function isOpenAfter(
+  client: Client,
+  statements: readonly TestStatement[],
+  from?: Unfinished,
+): boolean {
   const outcome = client.try(statements, { mayStayOpen: true }, from);
   assert.equal(outcome.kind, 'done');
   return outcome.isOpen;

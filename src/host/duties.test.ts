@@ -6,7 +6,7 @@ import { changeConfig, leaveJoint } from '../raft/config-change.ts';
 import { EMPTY_CONFIG } from '../raft/config-codec.ts';
 import type { Config, Member } from '../raft/config.ts';
 import { isJoint } from '../raft/quorum.ts';
-import { needsCare, nextSteps } from './duties.ts';
+import { hasPendingChanges, nextSteps } from './duties.ts';
 
 /** The role and zone of each test node, by node id. */
 const ROLES: Readonly<Record<string, readonly [role: MemberRole, zone: string]>> = {
@@ -108,6 +108,6 @@ test('a leader polls only configurations that may need an automatic change', () 
   };
   for (const [who, care] of Object.entries(cases)) {
     const [voters = '', learners = ''] = who.split(' ');
-    assert.equal(needsCare(configOf(voters, learners)), care, who);
+    assert.equal(hasPendingChanges(configOf(voters, learners)), care, who);
   }
 });

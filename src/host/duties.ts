@@ -52,7 +52,7 @@ export function removal(
 }
 
 /** Whether the leader must keep polling for members to promote, demote or remove. */
-export function needsCare({ members, voters, learners }: Config): boolean {
+export function hasPendingChanges({ members, voters, learners }: Config): boolean {
   return members.some(({ id, role }) => {
     if (role === 'standby' || role === 'leaving') return true;
     return hasVote(role) ? learners.includes(id) : voters.includes(id);

@@ -101,7 +101,7 @@ export class Group {
     });
     this.transfers = new Transfers({ replica, calls: ports.calls, clock });
     const { core } = replica;
-    if (core.protocol === 'raft' && core.config.voters.length === 1) core.standSoon();
+    if (core.protocol === 'raft' && core.config.voters.length === 1) core.campaignSoon();
     host.add(replica);
     parts.chains.onOpened(replica);
     if (made.unfinished !== null) this.#snapshots.finish(made.unfinished);

@@ -63,7 +63,7 @@ export interface GroupsPort {
 }
 
 /** Interval between checks for idle groups. */
-const LOOK_MS = 1000;
+const CHECK_INTERVAL_MS = 1000;
 
 /** Polling interval while waiting for a group's data to become durable. */
 const SETTLE_LOOK_MS = 10;
@@ -177,7 +177,7 @@ export class Groups {
   }
 
   /** Returns the last log index of a group that is not open, or 0 if this node has no log. */
-  restingIndex(group: GroupId): Index {
+  closedLastIndex(group: GroupId): Index {
     return endOf(this.#groups.get(group)?.log ?? null).index;
   }
 
@@ -325,7 +325,7 @@ export class Groups {
     const { core } = group.replica;
     if (core.protocol === 'chain') hosted.staysAwake = true;
     else if (hosted.isWanted) this.#lead(group);
-    else if (hosted.waiting.every(({ packet }) => packet.kind === 'call')) core.standSoon();
+    else if (hosted.waiting.every(({ packet }) => packet.kind === 'call')) core.campaignSoon();
     group.membership.follow(this.#members);
     if (isHeld) group.replica.hold();
     if (!isHeld || hosted.isWanted) this.#use(hosted);
@@ -336,7 +336,7 @@ export class Groups {
 
   /** Starts an election, or wakes the voters if this node cannot vote. */
   #lead({ id: group, replica: { raft } }: Group): void {
-    raft.standNow();
+    raft.campaignNow();
     if (raft.role !== 'learner') return;
     const question = { group, topic: TOPIC.ping, body: NO_BYTES, timeoutMs: WAKE_MS };
     for (const voter of raft.config.voters) this.#port.calls.call(voter, question, () => {});
@@ -363,14 +363,16 @@ export class Groups {
 
   #lookSoon(): void {
     if (this.#closed) return;
-    this.#timer ??= this.#port.clock.after(LOOK_MS, () => {
+    this.#timer ??= this.#port.clock.after(CHECK_INTERVAL_MS, () => {
       this.#timer = null;
       const groups = [...this.#groups.values()];
       const awake = groups.filter((one) => one.stage === 'awake' && !one.staysAwake);
       if (awake.length > 0) this.#lookSoon();
       const due = [...awake.filter(isBehind), ...awake.filter((one) => this.#mayOffer(one))];
       for (const [at, hosted] of due.slice(0, KEPT_UP_PER_LOOK).entries())
-        this.#port.clock.after((at * LOOK_MS) / KEPT_UP_PER_LOOK, () => this.#keepUp(hosted));
+        this.#port.clock.after((at * CHECK_INTERVAL_MS) / KEPT_UP_PER_LOOK, () =>
+          this.#keepUp(hosted),
+        );
     });
   }
 

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { silentLogger } from '../base/logger.ts';
+import { ManualClock } from '../base/manual-clock.ts';
 import type { Hello } from '../peer/transport.ts';
 import { memberOf } from '../raft/testing/cluster.suite.ts';
-import { ManualClock } from '../replica/clock.suite.ts';
 import { planJoin } from './founding.ts';
 import { encodeJoinAnswer } from './join.ts';
 import { Joiner, type JoinerPort } from './joiner.ts';

@@ -8,7 +8,7 @@ import { decodeJoinAnswer, encodeJoin } from './join.ts';
 import { memberOf } from './member.ts';
 
 /** Interval between attempts to join or bootstrap a cluster. */
-const LOOK_MS = 100;
+const CHECK_INTERVAL_MS = 100;
 
 /** Timeout of one join request, including the time to commit the membership change. */
 const JOIN_TIMEOUT_MS = 5000;
@@ -103,7 +103,7 @@ export class Joiner {
     }
     this.#ask();
     this.#remind();
-    this.#timer = clock.after(LOOK_MS, () => {
+    this.#timer = clock.after(CHECK_INTERVAL_MS, () => {
       this.#look();
     });
   }

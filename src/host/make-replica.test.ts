@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { silentLogger } from '../base/logger.ts';
+import { ManualClock } from '../base/manual-clock.ts';
 import { Sfc32 } from '../base/prng.ts';
 import { EMPTY_CONFIG } from '../raft/config-codec.ts';
 import type { Member } from '../raft/config.ts';
 import type { Write } from '../raft/effects.ts';
 import type { Entry, Position } from '../raft/entry.ts';
-import { ManualClock } from '../replica/clock.suite.ts';
 import { IdleMachine } from '../replica/machine.suite.ts';
 import { Measures } from '../replica/measures.ts';
 import { entriesFrom, writeOf } from '../storage/harness.suite.ts';

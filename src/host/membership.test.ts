@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import { NO_BYTES } from '../base/bytes.ts';
 import { silentLogger } from '../base/logger.ts';
+import { ManualClock } from '../base/manual-clock.ts';
 import { Sfc32 } from '../base/prng.ts';
 import type { CallHandler, Calls } from '../peer/calls.ts';
 import { EMPTY_CONFIG } from '../raft/config-codec.ts';
@@ -10,7 +11,6 @@ import type { ConfigChange } from '../raft/config.ts';
 import type { Message } from '../raft/message.ts';
 import { Raft } from '../raft/raft.ts';
 import { memberOf } from '../raft/testing/cluster.suite.ts';
-import { ManualClock } from '../replica/clock.suite.ts';
 import { Measures } from '../replica/measures.ts';
 import type { Replica } from '../replica/replica.ts';
 import { TOPIC } from '../replica/topics.ts';

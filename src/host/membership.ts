@@ -7,11 +7,11 @@ import { isJoint } from '../raft/quorum.ts';
 import type { ProposalOutcome } from '../replica/outcome.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { Absence } from './absence.ts';
-import { hasVote, type MemberView, needsCare, nextSteps, removal } from './duties.ts';
+import { hasVote, type MemberView, hasPendingChanges, nextSteps, removal } from './duties.ts';
 import { isSame, isUnchanged, memberOf } from './member.ts';
 
 /** Interval at which the leader checks whether a learner has caught up. */
-const LOOK_MS = 25;
+const CHECK_INTERVAL_MS = 25;
 
 /** Interval at which the leader checks for lost or returning members. */
 const WATCH_MS = 1000;
@@ -175,9 +175,9 @@ export class Membership {
     for (const id of this.#rounds.keys()) {
       if (!learners.includes(id) || !this.#replica.isLeader) this.#rounds.delete(id);
     }
-    if (this.#closed || !this.#replica.isLeader || !needsCare(this.config)) return;
+    if (this.#closed || !this.#replica.isLeader || !hasPendingChanges(this.config)) return;
     this.#timer?.cancel();
-    this.#timer = this.#clock.after(this.#isWaiting() ? LOOK_MS : WATCH_MS, () => {
+    this.#timer = this.#clock.after(this.#isWaiting() ? CHECK_INTERVAL_MS : WATCH_MS, () => {
       this.#timer = null;
       this.#care();
       this.#watch();
@@ -203,7 +203,7 @@ export class Membership {
     const done = (outcome: MembershipOutcome): void => {
       this.#isFollowing = false;
       if (outcome === null) this.#follow();
-      else this.#clock.after(LOOK_MS, () => this.#follow(!joinsFirst));
+      else this.#clock.after(CHECK_INTERVAL_MS, () => this.#follow(!joinsFirst));
     };
     if (old !== undefined && (next === undefined || !joinsFirst)) {
       this.#confirmLeaving(old, (isConfirmed) => {
@@ -351,7 +351,7 @@ export class Membership {
   }
 
   #later(done: (outcome: MembershipOutcome) => void, again: () => void): void {
-    this.#clock.after(LOOK_MS, () => {
+    this.#clock.after(CHECK_INTERVAL_MS, () => {
       if (this.#closed) done('stopping: The node is stopping');
       else again();
     });

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import { encodeText, NO_BYTES } from '../base/bytes.ts';
 import { silentLogger } from '../base/logger.ts';
+import { ManualClock } from '../base/manual-clock.ts';
 import { Sfc32 } from '../base/prng.ts';
 import type { CallHandler } from '../peer/calls.ts';
 import type { Hello } from '../peer/transport.ts';
@@ -10,7 +11,6 @@ import { EMPTY_CONFIG, encodeConfig } from '../raft/config-codec.ts';
 import type { Entry } from '../raft/entry.ts';
 import type { Append } from '../raft/message.ts';
 import { memberOf } from '../raft/testing/cluster.suite.ts';
-import { ManualClock } from '../replica/clock.suite.ts';
 import { IdleMachine } from '../replica/machine.suite.ts';
 import { TOPIC } from '../replica/topics.ts';
 import { writeOf } from '../storage/harness.suite.ts';

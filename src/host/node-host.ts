@@ -35,7 +35,7 @@ import {
   type RestoredGroup,
 } from './node-ports.ts';
 import { Reaper } from './reaper.ts';
-import { type Inside, ClusterRequests } from './requests.ts';
+import { type MemberContext, ClusterRequests } from './requests.ts';
 import { Roster } from './roster.ts';
 import { handOver } from './transfers.ts';
 
@@ -263,7 +263,7 @@ export class NodeHost implements TransportEvents {
     if (isEnd) this.fail(new QuorliteError(code as ErrorCode, text));
   }
 
-  #inside(): Inside | null {
+  #inside(): MemberContext | null {
     const group = this.#awake.get(CLUSTER_GROUP);
     const cluster = this.#cluster;
     if (group === undefined || cluster === null) return null;

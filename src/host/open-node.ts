@@ -54,7 +54,7 @@ export interface OpenNodeOptions extends Participation {
   readonly join: readonly Address[];
   readonly bootstrapExpect: number;
   /** Whether the join addresses are supplied later, by service discovery. */
-  readonly isGuided: boolean;
+  readonly usesDiscovery: boolean;
   readonly initialData: InitialData | null;
   readonly clusterSecret: string | null;
   readonly peerTls: PeerTls | null;
@@ -277,9 +277,9 @@ function identityOf({ directory }: NodeStorage): Pick<Hello, 'id' | 'incarnation
 /** Returns the join settings. An existing member ignores its bootstrap options. */
 function joinPlanOf(options: OpenNodeOptions, storage: NodeStorage): JoinPlan {
   keepRole(options, storage);
-  const { join, bootstrapExpect: expect, isGuided } = options;
+  const { join, bootstrapExpect: expect, usesDiscovery } = options;
   const isMember = storage.directory.cluster !== null || storage.restored(CLUSTER_GROUP) !== null;
-  if (isGuided || isMember) return { ...EMPTY_JOIN_PLAN, join };
+  if (usesDiscovery || isMember) return { ...EMPTY_JOIN_PLAN, join };
   const self = ownAddress(options);
   const plan = planJoin({ self, join, expect });
   const { rejoin } = storage.directory;

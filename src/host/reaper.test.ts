@@ -3,8 +3,8 @@ import { test } from 'node:test';
 
 import type { NodeId } from '../base/ids.ts';
 import { silentLogger } from '../base/logger.ts';
+import { ManualClock } from '../base/manual-clock.ts';
 import { EMPTY_CONFIG } from '../raft/config-codec.ts';
-import { ManualClock } from '../replica/clock.suite.ts';
 import { Absence } from './absence.ts';
 import { Reaper } from './reaper.ts';
 

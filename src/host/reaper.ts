@@ -4,7 +4,7 @@ import type { Logger } from '../base/logger.ts';
 import type { Config, Member } from '../raft/config.ts';
 import type { Absence } from './absence.ts';
 
-const LOOK_MS = 1000;
+const CHECK_INTERVAL_MS = 1000;
 
 /** Timeout for removing one member. */
 const REMOVAL_MS = 10_000;
@@ -43,7 +43,7 @@ export class Reaper {
   }
 
   #wait(): void {
-    this.#timer = this.#options.clock.after(LOOK_MS, () => {
+    this.#timer = this.#options.clock.after(CHECK_INTERVAL_MS, () => {
       this.#wait();
       const [first] = this.#due();
       if (first !== undefined && !this.#isRemoving) this.#remove(first.id);

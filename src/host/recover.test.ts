@@ -3,11 +3,11 @@ import { test } from 'node:test';
 
 import type { GroupId } from '../base/ids.ts';
 import { silentLogger } from '../base/logger.ts';
+import { ManualClock } from '../base/manual-clock.ts';
 import { below, Sfc32 } from '../base/prng.ts';
 import { helloOf } from '../peer/transport.suite.ts';
 import { EMPTY_CONFIG } from '../raft/config-codec.ts';
 import { memberOf } from '../raft/testing/cluster.suite.ts';
-import { ManualClock } from '../replica/clock.suite.ts';
 import type { Replica } from '../replica/replica.ts';
 import { entriesFrom, writeOf } from '../storage/harness.suite.ts';
 import { MemoryDisk } from '../storage/memory-disk.ts';

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { NodeId } from '../base/ids.ts';
+import { ManualClock } from '../base/manual-clock.ts';
 import type { CallHandler, Calls } from '../peer/calls.ts';
-import { ManualClock } from '../replica/clock.suite.ts';
 import { Measures } from '../replica/measures.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { Membership, MembershipOutcome } from './membership.ts';

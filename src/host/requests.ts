@@ -12,7 +12,7 @@ import type { Membership } from './membership.ts';
 import type { JoinGuard } from './participation.ts';
 
 /** The state that a cluster member needs to handle join and remove requests. */
-export interface Inside {
+export interface MemberContext {
   readonly cluster: ClusterId;
   /** The replica of the cluster group. */
   readonly replica: Replica;
@@ -22,7 +22,7 @@ export interface Inside {
 /** The node operations that `ClusterRequests` uses. */
 export interface RequestsPort {
   /** Returns the cluster state, or null if this node is not a member yet. */
-  inside(): Inside | null;
+  inside(): MemberContext | null;
   /** Returns the reason to reject a joining node, or null to accept it. */
   refusal(member: Member): string | null;
   /** Checks the credentials of a join request. */
@@ -75,7 +75,7 @@ export class ClusterRequests {
     else this.#remove(inside, request);
   }
 
-  #join(inside: Inside, request: LeaderRequest): void {
+  #join(inside: MemberContext, request: LeaderRequest): void {
     this.#measures.joins++;
     const { fields, deadline, answer } = request;
     const joining = joiningIn(fields);
@@ -96,7 +96,7 @@ export class ClusterRequests {
     if (membership.isMember(member)) {
       // The node is already listed, typically as an initial member of a new cluster. Start an
       // election soon, because its vote may complete the majority needed to elect the first leader.
-      replica.raft.standSoon();
+      replica.raft.campaignSoon();
       this.#port.schedule();
       accept();
       return;
@@ -115,7 +115,7 @@ export class ClusterRequests {
     });
   }
 
-  #remove({ replica, membership }: Inside, request: LeaderRequest): void {
+  #remove({ replica, membership }: MemberContext, request: LeaderRequest): void {
     const { fields, deadline, answer } = request;
     const { id } = fields;
     if (typeof id !== 'string') {

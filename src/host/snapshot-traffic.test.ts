@@ -4,10 +4,10 @@ import { test } from 'node:test';
 
 import { ByteReader, ByteWriter } from '../base/bytes.ts';
 import { silentLogger } from '../base/logger.ts';
-import type { CallHandler, CallResult, Calls, Question } from '../peer/calls.ts';
+import { ManualClock } from '../base/manual-clock.ts';
+import type { CallHandler, CallResult, Calls, CallRequest } from '../peer/calls.ts';
 import { EMPTY_CONFIG } from '../raft/config-codec.ts';
 import type { SnapshotMark } from '../raft/effects.ts';
-import { ManualClock } from '../replica/clock.suite.ts';
 import type { Machine, SnapshotOutcome } from '../replica/machine.ts';
 import { Measures } from '../replica/measures.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -42,7 +42,7 @@ class Fixture {
   /** The response of other nodes to the last chunk of a snapshot. */
   lastAnswer: SnapshotAnswer = { kind: 'installed' };
   /** The requests sent to other nodes. */
-  readonly questions: ({ readonly to: string } & Question)[] = [];
+  readonly questions: ({ readonly to: string } & CallRequest)[] = [];
   /** The calls made to the stub replica, in order. */
   readonly events: string[] = [];
   readonly replica = {
@@ -88,7 +88,7 @@ class Fixture {
         assert.equal(group, GROUP);
         this.#handlers.set(topic, handler);
       },
-      call: (to: string, question: Question, done: (result: CallResult) => void) => {
+      call: (to: string, question: CallRequest, done: (result: CallResult) => void) => {
         this.questions.push({ to, ...question });
         assert(this.questions.length < 100, 'the transfer does not end');
         const piece = decodePiece(question.body);

@@ -14,8 +14,8 @@ import { TOPIC } from '../replica/topics.ts';
 import type { Snapshot } from '../storage/snapshot-file.ts';
 import type { SnapshotStore } from '../storage/snapshots.ts';
 import { CatchUp } from './catch-up.ts';
-import { Intake } from './intake.ts';
 import { isWitness } from './node-ports.ts';
+import { SnapshotReceiver } from './snapshot-receiver.ts';
 import { decodeAnswer, decodePiece, encodeAnswer, encodePiece } from './snapshot-wire.ts';
 
 /** Interval at which a node with a damaged database asks the leader for a snapshot. */
@@ -46,7 +46,7 @@ export class SnapshotTraffic {
   readonly #onUnusable: (error: QuorliteError) => void;
   readonly #isWitness: boolean;
   readonly #catchUp: CatchUp;
-  readonly #intake: Intake;
+  readonly #receiver: SnapshotReceiver;
   #taking: ((outcome: Provided) => void)[] = [];
   #closed = false;
 
@@ -78,11 +78,11 @@ export class SnapshotTraffic {
     this.#onUnusable = options.onUnusable;
     this.#isWitness = options.isWitness;
     this.#catchUp = this.#makeCatchUp(options.pieceBytes);
-    this.#intake = this.#makeIntake();
+    this.#receiver = this.#makeIntake();
     this.#calls.handle(this.#group, TOPIC.snapshot, (_from, body, answer) => {
       const piece = decodePiece(body);
       if (piece === null) answer('invalid-request: Malformed snapshot chunk', NO_BYTES);
-      else this.#intake.onPiece(piece, (said) => answer(null, encodeAnswer(said)));
+      else this.#receiver.onPiece(piece, (said) => answer(null, encodeAnswer(said)));
     });
     this.#calls.handle(this.#group, TOPIC.copy, (from, body, answer) => {
       this.#onCopyAsked(from, body, answer);
@@ -98,7 +98,7 @@ export class SnapshotTraffic {
 
   /** Completes a snapshot installation that a crash interrupted. */
   finish(snapshot: Snapshot): void {
-    this.#intake.finishing(true);
+    this.#receiver.finishing(true);
     this.#replica.hold();
     this.#store.verify(snapshot, (error) => {
       if (this.#closed) return;
@@ -109,7 +109,7 @@ export class SnapshotTraffic {
       }
       this.#measures.copiesInstalled++;
       this.#replica.replaceState(snapshot.path, (index) => {
-        this.#intake.finishing(false);
+        this.#receiver.finishing(false);
         this.#logger.info?.('Finished the installation of a snapshot', { index });
       });
     });
@@ -191,7 +191,7 @@ export class SnapshotTraffic {
           this.#replica.unpin(to);
         },
         finished: (to, ok) => {
-          if (ok) this.#measures.copiesSent++;
+          if (ok) this.#measures.snapshotsSent++;
           this.#replica.snapshotStatus(to, ok);
         },
       },
@@ -254,8 +254,8 @@ export class SnapshotTraffic {
     }
   }
 
-  #makeIntake(): Intake {
-    return new Intake({
+  #makeIntake(): SnapshotReceiver {
+    return new SnapshotReceiver({
       group: this.#group,
       store: this.#store,
       logger: this.#logger,

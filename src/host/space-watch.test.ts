@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { silentLogger } from '../base/logger.ts';
-import { ManualClock } from '../replica/clock.suite.ts';
+import { ManualClock } from '../base/manual-clock.ts';
 import { MemoryDisk } from '../storage/memory-disk.ts';
 import { SpaceWatch } from './space-watch.ts';
 

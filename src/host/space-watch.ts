@@ -7,7 +7,7 @@ import type { Disk } from '../storage/disk.ts';
  * The interval between free space checks, per GiB of free space. It is also the minimum interval. A
  * disk with more free space takes longer to fill, so it is checked less often to save CPU.
  */
-const LOOK_MS = 250;
+const CHECK_INTERVAL_MS = 250;
 const LOOK_MS_MAX = 5000;
 
 /**
@@ -79,7 +79,10 @@ export class SpaceWatch {
   }
 
   #lookAgain(): void {
-    const afterMs = Math.min(LOOK_MS_MAX, LOOK_MS * Math.max(1, this.#freeBytes / 2 ** 30));
+    const afterMs = Math.min(
+      LOOK_MS_MAX,
+      CHECK_INTERVAL_MS * Math.max(1, this.#freeBytes / 2 ** 30),
+    );
     this.#timer = this.#options.clock.after(afterMs, () => {
       try {
         this.#measure();

@@ -8,7 +8,7 @@ import { atLeader, requestOf } from './at-leader.ts';
 import { type Fields, parseFields } from './join.ts';
 
 /** Polling interval while waiting for a leadership transfer. */
-const LOOK_MS = 5;
+const CHECK_INTERVAL_MS = 5;
 
 /** Handles a group's leadership transfer requests. Any member accepts them. */
 export class Transfers {
@@ -52,7 +52,7 @@ export class Transfers {
       }
       const look = (): void => {
         if (!replica.isLeader) answer(null, NO_BYTES);
-        else if (clock.now() < request.deadline) clock.after(LOOK_MS, look);
+        else if (clock.now() < request.deadline) clock.after(CHECK_INTERVAL_MS, look);
         else answer('timeout: The other node did not take leadership over in time', NO_BYTES);
       };
       look();
@@ -70,7 +70,7 @@ export function handOver(
   const deadline = clock.now() + timeoutMs;
   const look = (): void => {
     if (led.every(({ isLeader }) => !isLeader) || clock.now() >= deadline) clock.defer(done);
-    else clock.after(LOOK_MS, look);
+    else clock.after(CHECK_INTERVAL_MS, look);
   };
   look();
 }

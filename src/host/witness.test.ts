@@ -117,7 +117,7 @@ test("a returning witness needs only the log's start position, not a snapshot", 
   const witness = cluster.node('c');
   cluster.until(() => witness.replica(SECOND).raft.first === first);
   assert.equal(leads(cluster, 'a').count(SECOND, 'x'), '2');
-  assert.equal(cluster.node('a').host.measures.copiesSent, 0);
+  assert.equal(cluster.node('a').host.measures.snapshotsSent, 0);
   // Cut off b, so that a write succeeds only if the witness acknowledges it.
   cluster.network.partition(['a', 'c']);
   assert.equal(leads(cluster, 'a').count(SECOND, 'x'), '3');

@@ -39,7 +39,7 @@ export function checkSettings(settings: NodeSettings, names: OptionNames, isTrus
   if (grpc !== undefined) checkServer(grpc, settings, { ...names, ...names.grpc });
   if (peerAddress !== null) {
     needAdvertise(peerAddress, peerAdvertise, names.peerAdvertise);
-    const isOpen = !provesNodes(settings) && !isTrusted;
+    const isOpen = !authenticatesPeers(settings) && !isTrusted;
     if (isOpen && !isLoopback(peerAddress)) {
       throw configurationError(
         `Cannot listen for nodes on ${peerAddress}: anyone on the network could join the ` +
@@ -63,7 +63,7 @@ export function checkSettings(settings: NodeSettings, names: OptionNames, isTrus
 }
 
 /** Whether peers must authenticate, with the cluster secret or a certificate from a given CA. */
-export function provesNodes({ clusterSecret, tls }: NodeSettings): boolean {
+export function authenticatesPeers({ clusterSecret, tls }: NodeSettings): boolean {
   return clusterSecret !== null || (tls?.verifyClient === true && tls.ca !== null);
 }
 

@@ -27,12 +27,12 @@ class FakeDatabase {
   }
 
   query(request: ReadRequest): Promise<Reply> {
-    request.reader?.whenLeft(() => {});
+    request.reader?.onDisconnect(() => {});
     return this.#answer(`query ${request.level}`, request);
   }
 
   backup({ reader }: BackupRequest): Promise<Backup> {
-    reader?.whenLeft(() => {});
+    reader?.onDisconnect(() => {});
     return Promise.resolve({ index: 1, servedBy: '', pieces: Readable.from(['data']) });
   }
 

@@ -3,8 +3,8 @@ import type { BackupAnswer, BackupQuestion } from '../api/backup.ts';
 import type { ChangesQuestion } from '../api/changes.ts';
 import type { Cluster } from '../api/cluster.ts';
 import type { Databases } from '../api/databases.ts';
-import type { Answer, Outcome, Port, Question } from '../api/port.ts';
-import { RequestNames } from '../api/request-names.ts';
+import { IdempotencyKeys } from '../api/idempotency-keys.ts';
+import type { SqlResponse, Outcome, Port, SqlRequest } from '../api/port.ts';
 import type { Users } from '../api/users.ts';
 import type { Reader } from '../base/reader.ts';
 import type { HistoryPart } from '../changes/history-files.ts';
@@ -38,7 +38,7 @@ export class NodePort implements Port {
   readonly users: Users;
   readonly #databases: NodeDatabases;
   readonly #options: NodePortOptions;
-  readonly #names = new RequestNames(() => this.#newestIndex());
+  readonly #names = new IdempotencyKeys(() => this.#newestIndex());
 
   constructor(databases: NodeDatabases, options: NodePortOptions) {
     this.#databases = databases;
@@ -53,7 +53,7 @@ export class NodePort implements Port {
     return new NodePort(this.#databases, { ...this.#options, name, stop });
   }
 
-  async execute(question: Question): Promise<Answer> {
+  async execute(question: SqlRequest): Promise<SqlResponse> {
     const { timeoutMs, mayStayOpen, acknowledge } = question;
     const { forward } = this.#options;
     const database = await this.#find();
@@ -71,7 +71,7 @@ export class NodePort implements Port {
     return this.#answer(reply, question);
   }
 
-  async query(question: Question): Promise<Answer> {
+  async query(question: SqlRequest): Promise<SqlResponse> {
     const isTransaction = question.mayStayOpen || question.transaction !== null;
     const database = await this.#find();
     if (!isTransaction && !database.onlyReads(question.statements)) return this.execute(question);
@@ -84,7 +84,7 @@ export class NodePort implements Port {
     return this.#answer(await reply, question);
   }
 
-  async *stream(question: Question): AsyncGenerator<Outcome, void, undefined> {
+  async *stream(question: SqlRequest): AsyncGenerator<Outcome, void, undefined> {
     const left = new AbortController();
     const signal = AbortSignal.any([
       left.signal,
@@ -92,7 +92,7 @@ export class NodePort implements Port {
     ]);
     const level = question.level === 'none' ? 'none' : 'linearizable';
     const database = await this.#find();
-    const reader = { whenLeft: whenAborted(signal) };
+    const reader = { onDisconnect: whenAborted(signal) };
     const request = { ...this.#readOf({ ...question, level }), reader };
     const pieces = new PieceReader(question.bigints);
     try {
@@ -157,7 +157,7 @@ export class NodePort implements Port {
     return (await database.query({ ...request, level: 'linearizable' })).index;
   }
 
-  #readOf(question: Question): ReadRequest {
+  #readOf(question: SqlRequest): ReadRequest {
     const { level, timeoutMs, maxStalenessMs, atLeastIndex } = question;
     return {
       work: workOf(question),
@@ -172,17 +172,17 @@ export class NodePort implements Port {
     };
   }
 
-  #answer({ body, index, transaction }: Reply, { bigints }: Question): Answer {
+  #answer({ body, index, transaction }: Reply, { bigints }: SqlRequest): SqlResponse {
     if (index > this.index) this.index = index;
     return { outcomes: readTyped(body, bigints), index, transaction };
   }
 }
 
-function workOf({ statements, isAtomic }: Question): Work {
+function workOf({ statements, isAtomic }: SqlRequest): Work {
   return { statements, transaction: isAtomic, rows: true, format: FORMAT };
 }
 
-function transactionOf({ transaction, mayStayOpen }: Question): {
+function transactionOf({ transaction, mayStayOpen }: SqlRequest): {
   transaction?: string;
   mayStayOpen?: boolean;
 } {
@@ -205,14 +205,14 @@ async function withReader<T>(signal: AbortSignal, run: (reader: Reader) => Promi
 /** Adapts `signal` to a `Reader`. `release` removes the abort listeners that the reader added. */
 function readerOf(signal: AbortSignal): { readonly reader: Reader; readonly release: () => void } {
   const listeners: (() => void)[] = [];
-  const whenLeft = (listener: () => void): void => {
+  const onDisconnect = (listener: () => void): void => {
     listeners.push(listener);
     whenAborted(signal)(listener);
   };
   const release = (): void => {
     for (const listener of listeners) signal.removeEventListener('abort', listener);
   };
-  return { reader: { whenLeft }, release };
+  return { reader: { onDisconnect }, release };
 }
 
 function whenAborted(signal: AbortSignal): (left: () => void) => void {

@@ -5,7 +5,7 @@ import { abortable } from '../api/abortable.ts';
 import { DEFAULTS, type Defaults } from '../api/options.ts';
 import { Quorlite } from '../api/quorlite.ts';
 import { traced } from '../api/traced-port.ts';
-import { unlessOutside } from '../base/chain-policy.ts';
+import { ignoreNotInChain } from '../base/chain-policy.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { Address } from '../base/ids.ts';
 import { type Logger, silentLogger } from '../base/logger.ts';
@@ -203,7 +203,7 @@ async function ready(node: StartedNode): Promise<void> {
   await Promise.race([node.entered, stopped]);
   for (;;) {
     try {
-      await Promise.race([node.database.caughtUp(CATCH_UP_MS).catch(unlessOutside), stopped]);
+      await Promise.race([node.database.caughtUp(CATCH_UP_MS).catch(ignoreNotInChain), stopped]);
       return;
     } catch (error) {
       if (!(error instanceof QuorliteError && error.code === 'timeout')) throw error;

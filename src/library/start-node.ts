@@ -18,7 +18,7 @@ import { readCdcConfig } from '../sinks/cdc-config.ts';
 import { Sinks } from '../sinks/sinks.ts';
 import { PeerTls } from '../tls/peers.ts';
 import type { PeerTlsSettings } from '../tls/settings.ts';
-import { provesNodes } from './check.ts';
+import { authenticatesPeers } from './check.ts';
 import { guide } from './guide.ts';
 import { guardOf } from './join-guard.ts';
 import { type GrpcSettings, type HttpSettings, type Servers, startServers } from './servers.ts';
@@ -30,7 +30,7 @@ export interface NodeSettings extends Omit<
   | 'grpcAddress'
   | 'initialFile'
   | 'peerTls'
-  | 'isGuided'
+  | 'usesDiscovery'
   | 'mayJoin'
   | 'keepsChanges'
   | 'showChanges'
@@ -110,13 +110,13 @@ export async function startNode(settings: NodeSettings): Promise<StartedNode> {
   try {
     const { initialFile } = archive;
     const joinAs = credentialsOf(settings.joinAs, users);
-    const mayJoin = provesNodes(settings) ? PLAIN_PARTICIPATION.mayJoin : guardOf(users);
+    const mayJoin = authenticatesPeers(settings) ? PLAIN_PARTICIPATION.mayJoin : guardOf(users);
     const given = {
       ...settings,
       grpcAddress,
       joinAs,
       mayJoin,
-      isGuided: discovery !== null,
+      usesDiscovery: discovery !== null,
       keepsChanges: own !== null || sidecar !== undefined,
       showChanges: sidecar?.showChanges.bind(sidecar),
     };

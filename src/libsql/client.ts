@@ -1,5 +1,5 @@
 import { BEGIN, COMMIT, OpenTransaction, untilError } from '../api/open-transaction.ts';
-import { questionOf } from '../api/options.ts';
+import { sqlRequestOf } from '../api/options.ts';
 import { type Parts, partsOf, type Quorlite } from '../api/quorlite.ts';
 import { doneOf } from '../api/result.ts';
 import { withLibsqlErrors } from './error.ts';
@@ -43,7 +43,7 @@ export class LibsqlClient extends LibsqlQueries {
   /** For internal use. Applications create a client with `toLibsql`. */
   constructor(parts: Parts, intMode: IntMode) {
     super(async (statements, isAtomic) => {
-      const question = questionOf(statements, {}, parts.defaults);
+      const question = sqlRequestOf(statements, {}, parts.defaults);
       return doneOf((await parts.port.query({ ...question, isAtomic })).outcomes);
     }, intMode);
     this.#parts = parts;
@@ -74,7 +74,7 @@ export class LibsqlClient extends LibsqlQueries {
     return withLibsqlErrors(async () => {
       const given = statements.map(toStatement);
       const steps = untilError([FOREIGN_KEYS_OFF, BEGIN, ...given, COMMIT]);
-      const question = questionOf([...steps, ROLLBACK, FOREIGN_KEYS_ON], {}, defaults);
+      const question = sqlRequestOf([...steps, ROLLBACK, FOREIGN_KEYS_ON], {}, defaults);
       const { outcomes } = await port.execute(question);
       // Ignore the final ROLLBACK and PRAGMA. They always run, and ROLLBACK fails after a COMMIT.
       const done = doneOf(outcomes.slice(0, -2), 2);
@@ -92,7 +92,7 @@ export class LibsqlClient extends LibsqlQueries {
   /** Resolves when this node has applied everything committed before the call. */
   async sync(): Promise<undefined> {
     const { port, defaults } = this.#parts;
-    const question = questionOf([], { level: 'linearizable' }, defaults);
+    const question = sqlRequestOf([], { level: 'linearizable' }, defaults);
     await withLibsqlErrors(() => port.query(question));
   }
 

@@ -8,7 +8,7 @@ import type { Settle } from '../base/settle.ts';
 import type { Work } from '../command/command.ts';
 import { type DatabaseLimits, DEFAULT_SETTINGS } from '../command/database-settings.ts';
 import { loadModule } from '../engine/module.ts';
-import { parse, type Said, statementOf } from '../execute/client.suite.ts';
+import { parse, type TestStatement, statementOf } from '../execute/client.suite.ts';
 import type { FunctionsFile } from '../functions/declare.ts';
 import type { MainFile } from '../pages/main-file.ts';
 import { clock, openState, stateDisk, temporaryDirectory } from '../pages/state.suite.ts';
@@ -28,7 +28,7 @@ export { clock } from '../pages/state.suite.ts';
 export type Options = Partial<Pick<Work, 'rows' | 'transaction'>>;
 
 /** Builds a client request from SQL statements. */
-export function workOf(said: readonly Said[], options: Options = {}): Work {
+export function workOf(said: readonly TestStatement[], options: Options = {}): Work {
   const statements = said.map(statementOf);
   return { transaction: false, rows: false, format: 1, ...options, statements };
 }
@@ -139,7 +139,7 @@ export class TestNode {
   }
 
   /** Runs a read request. Returns its results, or an array with the error code if it fails. */
-  read(said: readonly Said[]): unknown[] {
+  read(said: readonly TestStatement[]): unknown[] {
     const answers: unknown[][] = [];
     const work = workOf(said, { rows: true });
     this.machine.query(
@@ -247,7 +247,7 @@ export class TestGroup {
   }
 
   /** Executes a whole request on the leader and appends its entries. Returns the results. */
-  write(said: readonly Said[], options?: Options): unknown[] {
+  write(said: readonly TestStatement[], options?: Options): unknown[] {
     const results = this.execute(said, options);
     if (results !== null) return results;
     for (;;) {
@@ -258,7 +258,7 @@ export class TestGroup {
   }
 
   /** Like `write`, but stops and returns null when a worker thread has to take over. */
-  execute(said: readonly Said[], options?: Options): unknown[] | null {
+  execute(said: readonly TestStatement[], options?: Options): unknown[] | null {
     const { machine } = this.leader;
     const results = machine.execute(workOf(said, options), clock.now() + 5000);
     assert(!(results instanceof Error));

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 
-import type { Said } from '../execute/client.suite.ts';
+import type { TestStatement } from '../execute/client.suite.ts';
 import { clock, madeGroup, type TestGroup } from './group.suite.ts';
 
 /** Creates a group whose leader has an empty cache and a disk on which each read takes `readMs`. */
@@ -41,7 +41,7 @@ test('write() moves only potentially slow statements to a worker thread', () => 
   const rows = (count: number, value: string): string =>
     `INSERT INTO t (b) WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n
      WHERE x < ${count}) SELECT ${value} FROM n`;
-  const cases: readonly (readonly [Said, boolean])[] = [
+  const cases: readonly (readonly [TestStatement, boolean])[] = [
     [rows(1000, 'x'), false],
     ['PRAGMA integrity_check', false],
     ['VACUUM', false],

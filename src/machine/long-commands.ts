@@ -22,7 +22,7 @@ export interface LongCommand {
   readonly from: Unfinished | null;
   readonly deadline: number;
   readonly key: RequestKey | null;
-  /** The client waiting for the result; see `CommandTerms.reader`. */
+  /** The client waiting for the result; see `ExecutionOptions.reader`. */
   readonly reader: Reader | undefined;
 }
 
@@ -107,7 +107,7 @@ export class LongCommands {
         answer(failedWrite(job, error));
       },
     });
-    if (leavesOpen(job)) command.reader?.whenLeft(end);
+    if (leavesOpen(job)) command.reader?.onDisconnect(end);
   }
 
   /** Abandons the current command and any open transaction. */

@@ -13,7 +13,7 @@ import type { Work as ExecutedWork } from '../execute/work.ts';
 import { PAGE_BYTES } from '../pages/base-file.ts';
 import type { MainFile } from '../pages/main-file.ts';
 import { type KeptState, plainState } from '../pages/readers.ts';
-import type { StateFacts } from '../pages/state-record.ts';
+import type { CheckpointInfo } from '../pages/state-record.ts';
 import { PageVersions } from '../pages/versions.ts';
 import type { Entry, Index } from '../raft/entry.ts';
 import type { Finished, Machine, SnapshotOutcome } from '../replica/machine.ts';
@@ -60,7 +60,7 @@ export interface DatabaseMachineOptions {
 }
 
 /** Options for executing one command. */
-export interface CommandTerms {
+export interface ExecutionOptions {
   /** Whether the command may leave a transaction open. */
   readonly mayStayOpen: boolean;
   /** The idempotency key. If null, every retry is executed again. */
@@ -77,7 +77,7 @@ export interface BegunBackup {
   readonly end: () => void;
 }
 
-const DEFAULT_TERMS: CommandTerms = { mayStayOpen: false, key: null };
+const DEFAULT_TERMS: ExecutionOptions = { mayStayOpen: false, key: null };
 
 /**
  * The replicated state machine of a SQLite database. It executes requests on the leader, applies
@@ -182,7 +182,7 @@ export class DatabaseMachine implements Machine {
   execute(
     work: Work,
     deadline: number,
-    { key, mayStayOpen, reader }: CommandTerms = DEFAULT_TERMS,
+    { key, mayStayOpen, reader }: ExecutionOptions = DEFAULT_TERMS,
   ): Uint8Array | QuorliteError | null {
     const known = key === null ? null : this.#replies.find(key);
     if (known !== null) return known;
@@ -424,7 +424,7 @@ export class DatabaseMachine implements Machine {
   }
 
   /** The digest and metadata to store with a checkpoint of the committed state. */
-  get #facts(): StateFacts {
+  get #facts(): CheckpointInfo {
     return factsOf(this.#sequence.complete, this.#replies.kept);
   }
 

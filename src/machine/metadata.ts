@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter } from '../base/bytes.ts';
-import type { StateFacts, StateMark } from '../pages/state-record.ts';
+import type { CheckpointInfo, StateMark } from '../pages/state-record.ts';
 import { KeptReplies } from './kept-replies.ts';
 import { FIRST_STATE, type State } from './sequence.ts';
 import { closedBy, settingsByte, withCloser } from './settings.ts';
@@ -11,7 +11,10 @@ import { closedBy, settingsByte, withCloser } from './settings.ts';
  */
 
 /** Encodes the digest and metadata to store with a checkpoint. */
-export function factsOf({ digest, clockMs, settings }: State, replies: KeptReplies): StateFacts {
+export function factsOf(
+  { digest, clockMs, settings }: State,
+  replies: KeptReplies,
+): CheckpointInfo {
   const kept = replies.encode();
   const writer = new ByteWriter(kept.length + 24).u53(clockMs).u8(settingsByte(settings));
   if (closedBy(settings) > 0) writer.u53(closedBy(settings));

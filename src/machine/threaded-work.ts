@@ -68,7 +68,7 @@ export class ThreadedWork implements LongWork {
       url: WORKER,
       clock,
       slots,
-      tellsStart: true,
+      reportsStart: true,
       keeps: () => false,
       waitingMax: WAITING_MAX,
       waitMsMax: Infinity,
@@ -86,12 +86,12 @@ export class ThreadedWork implements LongWork {
       },
     };
     const countMax = Math.min(readWorkers, READ_WORKERS_MAX);
-    this.#readers = new Threads({ ...common, countMax, letsEnd: true });
+    this.#readers = new Threads({ ...common, countMax, finishesCancelled: true });
     // Streams are long jobs, and a pool always reserves one thread for short jobs, so add one.
     const streams = { countMax: STREAMS_MAX + 1, waitMsMax: STREAM_WAIT_MS, areLong: true };
-    this.#streams = new Threads({ ...common, ...streams, letsEnd: false });
+    this.#streams = new Threads({ ...common, ...streams, finishesCancelled: false });
     const keeps = ({ transaction }: Written): boolean => transaction === 'open';
-    this.#writer = new Threads({ ...common, countMax: 1, letsEnd: false, keeps });
+    this.#writer = new Threads({ ...common, countMax: 1, finishesCancelled: false, keeps });
   }
 
   read(job: LongRead, timeoutMs: number, settle: Settle<Uint8Array>): () => void {

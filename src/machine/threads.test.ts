@@ -35,8 +35,8 @@ class Fixture {
       countMax = 1,
       waitingMax = 9,
       waitMsMax = 1e6,
-      letsEnd = false,
-      tellsStart = false,
+      finishesCancelled = false,
+      reportsStart = false,
       slots = new ThreadSlots(99),
     } = {},
   ) {
@@ -46,9 +46,9 @@ class Fixture {
       countMax,
       waitingMax,
       waitMsMax,
-      letsEnd,
+      finishesCancelled,
       areLong: false,
-      tellsStart,
+      reportsStart,
       slots,
       keeps: (result) => result.startsWith('keep'),
       begin: () => {
@@ -122,7 +122,7 @@ test('run() returns a cancel function for running, waiting and finished jobs', a
 });
 
 test('cancelling a short job keeps its thread; cancelling a long one stops it', async (t) => {
-  const fixture = new Fixture(t, { letsEnd: true });
+  const fixture = new Fixture(t, { finishesCancelled: true });
   const time = { timeoutMs: 60_000, workMs: 60_000 };
   const short = fixture.run('a', time);
   fixture.end();
@@ -232,7 +232,7 @@ test('an idle thread yields its slot to another database, unless it holds state'
 });
 
 test('thread startup does not count toward the time limit of the first job', async (t) => {
-  const { threads, clock } = new Fixture(t, { tellsStart: true });
+  const { threads, clock } = new Fixture(t, { reportsStart: true });
   const settle = Promise.withResolvers<string>();
   threads.run('short', { timeoutMs: 10_000, workMs: 50 }, settle);
   clock.advance(1000);

@@ -57,14 +57,14 @@ export interface ThreadsOptions<Result, WorkerData> {
    * If true, a cancelled job may run for up to `LONG_MS` in total, because letting a short job
    * finish is cheaper than replacing its thread. If false, cancelling stops the thread at once.
    */
-  readonly letsEnd: boolean;
+  readonly finishesCancelled: boolean;
   /**
    * If true, every job is treated as long-running from the start. It then never uses the thread
    * reserved for short jobs, and so is never aborted and restarted.
    */
   readonly areLong: boolean;
   /** If true, a new thread sends the message `started`, and its first job is timed from then. */
-  readonly tellsStart: boolean;
+  readonly reportsStart: boolean;
 }
 
 /** Ignores the outcome of a cancelled job. */
@@ -175,7 +175,7 @@ export class Threads<Message, Result, WorkerData> {
     // The job has already finished.
     if (thread === undefined && timer === undefined) return;
     const error = new QuorliteError('superseded', 'Job cancelled');
-    if (thread !== undefined && (job.isLong || !this.#options.letsEnd)) {
+    if (thread !== undefined && (job.isLong || !this.#options.finishesCancelled)) {
       void this.#end(thread, error);
       return;
     }
@@ -216,7 +216,7 @@ export class Threads<Message, Result, WorkerData> {
     this.#give(thread, job);
     // On a busy machine, starting a thread can take longer than a short job may run. Until the
     // thread reports that it has started, enforce only the job's overall deadline.
-    if (isNew && this.#options.tellsStart)
+    if (isNew && this.#options.reportsStart)
       this.#bound(thread, job.deadline - this.#options.clock.now());
   }
 

@@ -7,7 +7,7 @@ import { hashPages } from './hash-pages.ts';
 import { LiveState } from './live-state.ts';
 import { recover } from './recovery.ts';
 import { StateDirectory, type StatePlace } from './state-directory.ts';
-import type { StateFacts, StateMark } from './state-record.ts';
+import type { CheckpointInfo, StateMark } from './state-record.ts';
 import { PinnedPages, type VersionedPages } from './versioned-pages.ts';
 
 /** Before a checkpoint, old pages are preserved for readers: this many per event loop turn. */
@@ -112,7 +112,7 @@ export class MainFile implements BaseFile {
    * Makes the newest committed version durable, with the digest and metadata in `facts`. Readers on
    * other threads are not disturbed. `done` receives the checkpoint's index and metadata.
    */
-  checkpoint(versions: VersionedPages, facts: StateFacts, done: Done<StateMark>): void {
+  checkpoint(versions: VersionedPages, facts: CheckpointInfo, done: Done<StateMark>): void {
     const pages = new PinnedPages(versions, this.#replacement);
     const mark = { index: pages.version, ...facts };
     this.#run(
@@ -127,7 +127,7 @@ export class MainFile implements BaseFile {
    */
   writeCopy(
     path: string,
-    { versions, facts }: { readonly versions: VersionedPages; readonly facts: StateFacts },
+    { versions, facts }: { readonly versions: VersionedPages; readonly facts: CheckpointInfo },
     done: Done<WrittenCopy>,
   ): void {
     const pages = new PinnedPages(versions, this.#replacement);

@@ -26,7 +26,7 @@ const SUMS_PER_PIECE = PAGE_BYTES / 4;
 const PIECES_PER_TURN = 64;
 
 /** Data that the state machine stores with a checkpoint. */
-export interface StateFacts {
+export interface CheckpointInfo {
   /** The 16-byte digest of the last applied log entry. */
   readonly digest: Uint8Array;
   /** Arbitrary bytes. Keep them small: every checkpoint writes them. */
@@ -34,7 +34,7 @@ export interface StateFacts {
 }
 
 /** Describes a checkpoint or snapshot: its Raft index, digest and metadata. */
-export interface StateMark extends StateFacts {
+export interface StateMark extends CheckpointInfo {
   /** The Raft index of the last log entry that the checkpoint or snapshot includes. */
   readonly index: number;
 }

@@ -13,7 +13,7 @@ import { MemoryDisk } from '../storage/memory-disk.ts';
 import type { Done, Outcome } from '../storage/task.ts';
 import { PAGE_BYTES } from './base-file.ts';
 import { MainFile } from './main-file.ts';
-import type { StateFacts, StateMark } from './state-record.ts';
+import type { CheckpointInfo, StateMark } from './state-record.ts';
 import type { PinnedVersion, VersionedPages } from './versioned-pages.ts';
 
 export const DIRECTORY = '/data/main';
@@ -141,7 +141,7 @@ export class RecordedVersions implements VersionedPages {
 }
 
 /** The digest and metadata that tests store with a version. */
-export function factsOf(version: number): StateFacts {
+export function factsOf(version: number): CheckpointInfo {
   return {
     digest: new Uint8Array(16).fill(version),
     metadata: encodeText(`metadata of ${version}`),

@@ -4,7 +4,7 @@ import { describe, test } from 'node:test';
 import { AssertionError } from '../base/assert.ts';
 import type { NodeId } from '../base/ids.ts';
 import { Sfc32 } from '../base/prng.ts';
-import { type Answer, type CallResult, Calls, type Question } from './calls.ts';
+import { type Answer, type CallResult, Calls, type CallRequest } from './calls.ts';
 import { MemoryNetwork, type MemoryTransport } from './memory.ts';
 import { Recorder, helloOf, join, realClock } from './transport.suite.ts';
 import { BULK_TOPICS_FROM } from './transport.ts';
@@ -56,7 +56,7 @@ class Side {
   }
 
   /** Makes a call and asserts that it completes once, asynchronously. */
-  ask(to: NodeId, options: Partial<Question> = {}): Promise<CallResult> {
+  ask(to: NodeId, options: Partial<CallRequest> = {}): Promise<CallResult> {
     const question = { group: 3, topic: 1, body: BODY, timeoutMs: 5000, ...options };
     return new Promise((resolve) => {
       let [ended, inside] = [0, true];

@@ -7,7 +7,7 @@ import { channelOf } from './codec.ts';
 import { BULK_TOPICS_FROM, type Channel, type Packet, type Transport } from './transport.ts';
 
 /** A request to another node. */
-export interface Question {
+export interface CallRequest {
   readonly group: GroupId;
   readonly topic: number;
   readonly body: Uint8Array;
@@ -123,7 +123,7 @@ export class Calls {
    * Sends a request to `to` and calls `done` once, asynchronously. Returns a cancel function, which
    * asks the peer to stop working on the request; the peer still responds.
    */
-  call(to: NodeId, question: Question, done: (result: CallResult) => void): () => void {
+  call(to: NodeId, question: CallRequest, done: (result: CallResult) => void): () => void {
     const { group, topic, body, timeoutMs } = question;
     const fail = (code: CallFailure, message: string): (() => void) => {
       this.#clock.defer(() => {

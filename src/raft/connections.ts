@@ -38,7 +38,7 @@ export function connectionClosed(state: State, peer: NodeId): void {
  * Starts an election early in a newly created group, so that its first clients do not wait for an
  * election timeout. If the other members are not running yet, the pre-vote fails harmlessly.
  */
-export function standSoon(state: State): void {
+export function campaignSoon(state: State): void {
   if (state.role.kind === 'follower' && state.leader === null) state.timer.failoverArmed = true;
 }
 
@@ -46,7 +46,7 @@ export function standSoon(state: State): void {
  * Starts an election at the next tick if no leader is known. Used when a request arrives for an
  * idle group. If another node is already the leader, the pre-vote fails harmlessly.
  */
-export function standNow(state: State): void {
+export function campaignNow(state: State): void {
   if (state.role.kind === 'follower' && state.leader === null) state.timer.dueMs = state.now;
 }
 

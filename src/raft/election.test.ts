@@ -528,9 +528,9 @@ test('a leader marked as unfit to lead rejects proposals', () => {
   assert.deepEqual([raft.role, raft.refusal], ['leader', 'transferring']);
 });
 
-test('standSoon() elects a leader in a new group before the election timeout', () => {
+test('campaignSoon() elects a leader in a new group before the election timeout', () => {
   const cluster = Cluster.of(3);
-  cluster.get('n1').raft.standSoon();
+  cluster.get('n1').raft.campaignSoon();
   cluster.run(50);
   assert.equal(cluster.role('n1'), 'leader');
 });

@@ -143,8 +143,8 @@ test('a voter that has learned of a newer term still does not vote during a leas
   );
 });
 
-test('standNow() and standSoon() wait until a lease can no longer be valid', () => {
-  for (const stand of ['standNow', 'standSoon'] as const) {
+test('campaignNow() and campaignSoon() wait until a lease can no longer be valid', () => {
+  for (const stand of ['campaignNow', 'campaignSoon'] as const) {
     const cluster = Cluster.of(3, { leases: true });
     cluster.elect('n1');
     cluster.cut('n1', 'n3');

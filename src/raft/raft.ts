@@ -6,8 +6,8 @@ import {
   connectionClosed,
   connectionOpened,
   setFitness,
-  standNow,
-  standSoon,
+  campaignNow,
+  campaignSoon,
   unreachable,
 } from './connections.ts';
 import { takeEffects } from './drain.ts';
@@ -142,13 +142,13 @@ export class Raft {
   }
 
   /** Starts an election early, for a newly created group that has no leader yet. */
-  standSoon(): void {
-    standSoon(this.#state);
+  campaignSoon(): void {
+    campaignSoon(this.#state);
   }
 
   /** Starts an election at the next tick if no leader is known. */
-  standNow(): void {
-    standNow(this.#state);
+  campaignNow(): void {
+    campaignNow(this.#state);
   }
 
   /** Returns the effects of all inputs since the last call, or null if there are none. */

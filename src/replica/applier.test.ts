@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { ManualClock } from '../base/manual-clock.ts';
 import type { Entry, Index } from '../raft/entry.ts';
 import { Applier } from './applier.ts';
-import { ManualClock } from './clock.suite.ts';
 import { IdleMachine } from './machine.suite.ts';
 
 /** Records the applied entries, and rejects those from index `damagedFrom` on. */

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { ManualClock } from '../base/manual-clock.ts';
 import { Sfc32 } from '../base/prng.ts';
 import { EMPTY_CONFIG } from '../raft/config-codec.ts';
 import type { Index } from '../raft/entry.ts';
 import { Raft } from '../raft/raft.ts';
 import { entriesFrom } from '../storage/harness.suite.ts';
-import { ManualClock } from './clock.suite.ts';
 import { Compaction, PERSIST_DEFAULT } from './compaction.ts';
 import { IdleMachine } from './machine.suite.ts';
 import { Measures } from './measures.ts';

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { must } from '../base/assert.ts';
 import { decodeText } from '../base/bytes.ts';
 import type { NodeId } from '../base/ids.ts';
+import { ManualClock } from '../base/manual-clock.ts';
 import { Sfc32 } from '../base/prng.ts';
 import { EMPTY_CONFIG } from '../raft/config-codec.ts';
 import { PLAIN_ROLE } from '../raft/config.ts';
@@ -10,7 +11,6 @@ import type { SnapshotRequest, Write } from '../raft/effects.ts';
 import type { Message } from '../raft/message.ts';
 import { Raft } from '../raft/raft.ts';
 import { MemoryDisk } from '../storage/memory-disk.ts';
-import { ManualClock } from './clock.suite.ts';
 import { PERSIST_DEFAULT, type PersistOptions } from './compaction.ts';
 import { CountingMachine } from './machine.suite.ts';
 import { Measures } from './measures.ts';
@@ -57,7 +57,7 @@ export class TestGroup {
   /** Elects `id` in a group that has no leader yet. */
   lead(id: NodeId): TestNode {
     const node = this.node(id);
-    node.replica.raft.standSoon();
+    node.replica.raft.campaignSoon();
     this.until(() => node.replica.isReady);
     return node;
   }

@@ -23,7 +23,7 @@ export class Measures {
   /** How many times old entries were removed from a log. */
   compactions = 0;
   /** The number of snapshots sent to other nodes. */
-  copiesSent = 0;
+  snapshotsSent = 0;
   /** The number of snapshots received from other nodes and installed. */
   copiesInstalled = 0;
   /** The number of join requests plus the number of reconnections by existing members. */

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 
 import { encodeText, NO_BYTES } from '../base/bytes.ts';
 import { Histogram } from '../base/histogram.ts';
+import { ManualClock } from '../base/manual-clock.ts';
 import type { Entry } from '../raft/entry.ts';
-import { ManualClock } from './clock.suite.ts';
 import { describe } from './group.suite.ts';
 import { Proposals } from './proposals.ts';
 

@@ -49,7 +49,7 @@ test('Replica.waiting counts the requests that wait for a leader, a read index o
   const group = new TestGroup(ABC);
   const { replica } = group.node('a');
   const ends = [
-    replica.whenLedAnew(() => {}),
+    replica.whenLeaderChanges(() => {}),
     replica.whenApplied(9, () => {}),
     replica.whenApplied(9, () => {}),
   ];
@@ -59,26 +59,26 @@ test('Replica.waiting counts the requests that wait for a leader, a read index o
   assert.equal(replica.waiting, 1);
 });
 
-test('whenLedAnew() fires when a leader is known, and when it is ready', () => {
+test('whenLeaderChanges() fires when a leader is known, and when it is ready', () => {
   const group = new TestGroup(ABC);
   const { replica } = group.node('a');
   const heard: boolean[] = [];
   const wait = (): void => {
-    replica.whenLedAnew(() => {
+    replica.whenLeaderChanges(() => {
       heard.push(replica.isReady);
       wait();
     });
   };
   wait();
-  replica.whenLedAnew(() => assert.fail('a cancelled callback was called'))();
+  replica.whenLeaderChanges(() => assert.fail('a cancelled callback was called'))();
   group.lead('a');
   assert.equal(heard.at(-1), true);
 });
 
-test('whenLedAnew() does not fire if cancelled just after a leader became known', () => {
+test('whenLeaderChanges() does not fire if cancelled just after a leader became known', () => {
   const group = new TestGroup(ABC);
   const { replica } = group.lead('a');
-  const endWait = replica.whenLedAnew(() => assert.fail('a cancelled callback was called'));
+  const endWait = replica.whenLeaderChanges(() => assert.fail('a cancelled callback was called'));
   const { currentTerm, commit } = replica.raft;
   const heartbeat = {
     kind: 'heartbeat',

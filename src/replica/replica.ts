@@ -208,7 +208,7 @@ export class Replica {
   }
 
   /** Calls `done` when a leader becomes known or ready for writes. Returns a cancel function. */
-  whenLedAnew(done: () => void): () => void {
+  whenLeaderChanges(done: () => void): () => void {
     return this.#leaderChanges.wait(done);
   }
 

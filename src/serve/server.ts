@@ -272,7 +272,7 @@ export class HttpServer {
       // The fast path reads the whole body before it checks credentials. So it takes a large body
       // only from a client with a cached login. On Node's server, credentials are checked first.
       takes: ({ target, sender, bodyBytes }) =>
-        this.#router.find(target.path)?.isFrequent === true &&
+        this.#router.find(target.path)?.usesFastPath === true &&
         (bodyBytes <= UNCOUNTED_BYTES || users.isKnown(sender.authorization)),
       handle: (exchange) => {
         this.#router.handle(exchange);

@@ -13,7 +13,7 @@ test('run() saves no position for a sink that was removed', async (t) => {
     new Promise((resolve) => {
       sinks = {};
       end.abort();
-      reader?.whenLeft(() => {
+      reader?.onDisconnect(() => {
         resolve({ records: [], through: 5 });
       });
     });

@@ -4,18 +4,18 @@ import { test } from 'node:test';
 import type { Users } from '../../src/access/users.ts';
 import { QuorliteError } from '../../src/base/errors.ts';
 import { silentLogger } from '../../src/base/logger.ts';
+import { ManualClock } from '../../src/base/manual-clock.ts';
 import { Sfc32 } from '../../src/base/prng.ts';
 import { NodeDatabases } from '../../src/catalog/databases.ts';
 import { Departures } from '../../src/catalog/departures.ts';
 import { FollowedDatabases } from '../../src/catalog/followed.ts';
-import { ONLY } from '../../src/catalog/records.ts';
+import { INITIAL_DATABASE } from '../../src/catalog/records.ts';
 import type { Work } from '../../src/command/command.ts';
 import type { DatabaseNode } from '../../src/db/open.ts';
 import type { ReplicatedDatabase } from '../../src/db/replicated-database.ts';
 import { openEmpty } from '../../src/engine/database.suite.ts';
 import { Runner } from '../../src/execute/runner.ts';
 import { DEFAULT_LIMITS } from '../../src/execute/work.ts';
-import { ManualClock } from '../../src/replica/clock.suite.ts';
 
 test('create() and configure() succeed once committed, even if the catalog lags', async (t) => {
   const runner = new Runner(openEmpty());
@@ -44,7 +44,7 @@ test('create() and configure() succeed once committed, even if the catalog lags'
   } as unknown as DatabaseNode;
   t.mock.method(Departures.prototype, 'look', () => {});
   t.mock.method(FollowedDatabases.prototype, 'follow', () => {});
-  t.mock.method(FollowedDatabases.prototype, 'named', () => ({ record: ONLY }));
+  t.mock.method(FollowedDatabases.prototype, 'named', () => ({ record: INITIAL_DATABASE }));
   const databases = new NodeDatabases({
     logger: silentLogger,
     random: new Sfc32(1, 2),
@@ -54,7 +54,7 @@ test('create() and configure() succeed once committed, even if the catalog lags'
   t.mock.method(databases.users, 'follow', () => false);
   databases.enter(node, catalog);
   await loaded;
-  const settings = { ...ONLY.settings, changes: true };
+  const settings = { ...INITIAL_DATABASE.settings, changes: true };
   assert.deepEqual(await databases.configure('main', { changes: true }, 1), {
     name: 'main',
     id: 1,

@@ -57,7 +57,7 @@ export class TestCluster implements AsyncDisposable {
       join: [],
       bootstrapExpect: 0,
       ...PLAIN_PARTICIPATION,
-      isGuided: false,
+      usesDiscovery: false,
       initialFile: null,
       keepsChanges: false,
       clusterSecret: null,

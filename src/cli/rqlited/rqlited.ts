@@ -2,12 +2,12 @@ import path from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 
 import { isLoopback } from '../../base/address.ts';
-import { unlessOutside } from '../../base/chain-policy.ts';
+import { ignoreNotInChain } from '../../base/chain-policy.ts';
 import { messageOf, QuorliteError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { VERSION } from '../../base/version.ts';
 import { workOf } from '../../catalog/ask.ts';
-import { checkSettings, type OptionNames, provesNodes } from '../../library/check.ts';
+import { checkSettings, type OptionNames, authenticatesPeers } from '../../library/check.ts';
 import type { NodeSettings, StartedNode } from '../../library/start-node.ts';
 import { createLogger } from '../logger.ts';
 import { resolveOptions } from '../options/table.ts';
@@ -187,7 +187,7 @@ export async function configure(
   await entered;
   for (;;) {
     try {
-      await database.caughtUp(SETTING_MS).catch(unlessOutside);
+      await database.caughtUp(SETTING_MS).catch(ignoreNotInChain);
       if (foreignKeys) {
         const work = workOf([['PRAGMA foreign_keys = ON']], false);
         await database.execute({ work, timeoutMs: SETTING_MS, forward: true });
@@ -214,7 +214,7 @@ export function exposuresOf(settings: NodeSettings): readonly string[] {
   }
   // Requests forwarded by peers are trusted, so an open peer port bypasses user authentication.
   const matters = peerAddress !== null && (!isLoopback(peerAddress) || auth !== null);
-  if (matters && !provesNodes(settings)) {
+  if (matters && !authenticatesPeers(settings)) {
     lines.push(
       `quorlite: Anybody who reaches ${peerAddress} can pose as a node and access all data ` +
         'without logging in. Give all nodes the same QUORLITE_CLUSTER_SECRET',

@@ -1,6 +1,6 @@
 import { BEGIN, COMMIT, untilError } from '../../api/open-transaction.ts';
-import { DEFAULTS, questionOf } from '../../api/options.ts';
-import type { Outcome, Port, Question } from '../../api/port.ts';
+import { DEFAULTS, sqlRequestOf } from '../../api/options.ts';
+import type { Outcome, Port, SqlRequest } from '../../api/port.ts';
 import { messageOf, QuorliteError } from '../../base/errors.ts';
 import type { HttpPort } from '../../client/http-port.ts';
 import type { Connection, RunSettings, StatementOutcome } from './connection.ts';
@@ -26,7 +26,7 @@ export class Client implements Connection, AsyncDisposable {
   /** Switches to another database. @throws {QuorliteError} `unknown-database` */
   async use(database: string): Promise<void> {
     const port = this.#cluster.database(database);
-    await port.query(questionOf([{ sql: 'SELECT 1', positional: [], named: [] }], {}, DEFAULTS));
+    await port.query(sqlRequestOf([{ sql: 'SELECT 1', positional: [], named: [] }], {}, DEFAULTS));
     this.database = database;
     this.port = port;
   }
@@ -36,7 +36,7 @@ export class Client implements Connection, AsyncDisposable {
     { transaction: isAtomic, stopsWrites, signal, ...settings }: RunSettings,
   ): Promise<readonly StatementOutcome[]> {
     const bound = statements.map((sql) => ({ sql, positional: [], named: [] }));
-    const question = { ...questionOf(bound, settings, DEFAULTS), isAtomic, signal };
+    const question = { ...sqlRequestOf(bound, settings, DEFAULTS), isAtomic, signal };
     const roles = statements.map(roleOf);
     const isWrite = roles.includes('write') && (isAtomic || !roles.includes('alone'));
     if (stopsWrites && isWrite) return (await runCancellable(this.port, question)).map(toOutcome);
@@ -59,7 +59,7 @@ export class Client implements Connection, AsyncDisposable {
  * commit. An ordinary write request cannot be cancelled, because the node completes it even if the
  * client disconnects.
  */
-async function runCancellable(port: Port, question: Question): Promise<readonly Outcome[]> {
+async function runCancellable(port: Port, question: SqlRequest): Promise<readonly Outcome[]> {
   for (let tries = 1; ; tries++) {
     try {
       return await runOpen(port, question);
@@ -70,7 +70,7 @@ async function runCancellable(port: Port, question: Question): Promise<readonly 
   }
 }
 
-async function runOpen(port: Port, question: Question): Promise<readonly Outcome[]> {
+async function runOpen(port: Port, question: SqlRequest): Promise<readonly Outcome[]> {
   const { isAtomic, signal } = question;
   const steps = untilError([BEGIN, ...question.statements]);
   const open = { ...question, isAtomic: false };

@@ -229,8 +229,9 @@ export class Chains {
     const reports = new Map<GroupId, ChainReport>();
     for (const [group, { core, stalled }] of this.#running) {
       const report = core.report();
-      const isWeak = report.isWeak || stalled >= STALLED_ROUNDS || this.#stage === 'leaving';
-      reports.set(group, { ...report, isWeak });
+      const shouldLeave =
+        report.shouldLeave || stalled >= STALLED_ROUNDS || this.#stage === 'leaving';
+      reports.set(group, { ...report, shouldLeave });
       if (report.isRecovering) this.needLease(group);
     }
     const leader = this.coordinator;

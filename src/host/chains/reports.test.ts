@@ -5,7 +5,7 @@ import { fromHex, toHex } from '../../base/bytes.ts';
 import { decodeReports, encodeReports } from './reports.ts';
 
 test('reports have a stable encoding; extra fields are skipped, missing ones rejected', () => {
-  const set = { isWeak: true, hasBegun: true, isBlocked: true };
+  const set = { shouldLeave: true, hasBegun: true, isBlocked: true };
   const unset = { isRecovering: false, needsEpoch: false, isCaughtUp: false };
   const reports = new Map([[9, { epoch: 4, lastIndex: 7, lastEpoch: 3, ...set, ...unset }]]);
   assert.equal(toHex(encodeReports(reports)), '0105090407032a');

@@ -14,7 +14,7 @@ const FORMAT = 1;
 /** The flags of a report. The position in this array is the bit number. */
 const FLAGS = [
   'isRecovering',
-  'isWeak',
+  'shouldLeave',
   'needsEpoch',
   'hasBegun',
   'isCaughtUp',

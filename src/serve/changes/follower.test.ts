@@ -22,7 +22,7 @@ function databaseWith(changed: Promise<unknown>): Database {
     await changed;
     if ((after ?? 0) < 7) return { records, through: 7 };
     return new Promise((resolve) => {
-      reader?.whenLeft(() => {
+      reader?.onDisconnect(() => {
         resolve({ records: [], through: 7 });
       });
     });

@@ -49,7 +49,7 @@ function eventsHandler({ answers, gate, followers }: ChangeRoutesOptions): Handl
     const access = (): ReturnType<Gate['admit']> => gate.admit(sender, false);
     checkReadsAll(exchange.access, name);
     const follower = new Follower({ database, name, since: lastEventId || since, tables, access });
-    response.whenLeft(() => {
+    response.onDisconnect(() => {
       follower.leave();
     });
     // Read once before sending headers, so that an invalid request gets an HTTP error status.
@@ -77,7 +77,7 @@ function liveHandler({ answers, gate, followers }: ChangeRoutesOptions): Handler
     checkReadsAll(access, name);
     const key = parameters.key.split(',').filter((column) => column !== '');
     const result = new LiveResult(database, parameters.query ?? '', key);
-    response.whenLeft(() => {
+    response.onDisconnect(() => {
       result.leave();
     });
     followers.add(result);

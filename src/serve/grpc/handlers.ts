@@ -41,7 +41,7 @@ async function send(call: Call & Writable, responses: AsyncIterable<object>): Pr
   whenEnded(call, () => client.leave());
   for await (const response of responses) {
     await new Promise<void>((resolve) => {
-      client.whenLeft(resolve);
+      client.onDisconnect(resolve);
       call.write(response, () => resolve());
     });
     if (client.isGone) return;

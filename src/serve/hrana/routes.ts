@@ -66,7 +66,7 @@ export function hranaRoutes(options: HranaRoutesOptions): Readonly<Record<string
     // Writes also need the `execute` permission. `Stream` checks that for each batch.
     permissions: ['query'],
     methods: { POST: streamHandler(options, respond) },
-    isFrequent: true,
+    usesFastPath: true,
   });
   return {
     '/v2': { permissions: [], methods: { GET: text('Hrana 2') } },
@@ -90,7 +90,7 @@ function streamHandler({ answers, inFlight }: HranaRoutesOptions, run: Respond):
       const body = parseObject(await bodyOf(exchange), 'the body');
       const { transaction, texts } = readBaton(body['baton']);
       const reader = new WaitingReader();
-      response.whenLeft(() => {
+      response.onDisconnect(() => {
         reader.leave();
       });
       const read = { ...readsOf(database, parameters, exchange.level), reader };

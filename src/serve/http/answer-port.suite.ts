@@ -48,7 +48,7 @@ export class RecordedAnswer implements StreamPort {
     return this.status;
   }
 
-  whenLeft(): void {}
+  onDisconnect(): void {}
   cork(): void {}
   uncork(): void {}
 }

@@ -40,7 +40,7 @@ export interface AnswerPort {
 }
 
 /**
- * A response that can stream its body. Routes marked `isFrequent` must not call `stream`, because
+ * A response that can stream its body. Routes marked `usesFastPath` must not call `stream`, because
  * the fast path that serves them does not support it.
  */
 export interface StreamPort extends AnswerPort {

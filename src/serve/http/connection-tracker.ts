@@ -88,7 +88,7 @@ export class ConnectionTracker {
   }
 
   /** Calls `left` if the client disconnects before the current request finishes. */
-  whenLeft(socket: Socket, left: () => void): void {
+  onDisconnect(socket: Socket, left: () => void): void {
     const connection = this.#connections.get(socket);
     if (connection === undefined) left();
     else connection.left = left;

@@ -31,16 +31,16 @@ export class DataRoutes {
     const query = this.#handler('query');
     const request = this.#handler('request');
     this.routes = {
-      '/db/execute*': { permissions: ['execute'], methods: { POST: execute }, isFrequent: true },
+      '/db/execute*': { permissions: ['execute'], methods: { POST: execute }, usesFastPath: true },
       '/db/query*': {
         permissions: ['query'],
         methods: { GET: query, POST: query },
-        isFrequent: true,
+        usesFastPath: true,
       },
       '/db/request*': {
         permissions: ['execute', 'query'],
         methods: { POST: request },
-        isFrequent: true,
+        usesFastPath: true,
       },
     };
   }

@@ -71,7 +71,7 @@ export interface Route {
   /** The route accepts uploads that exceed the body size limit, such as database files. */
   readonly hasLongBody?: true;
   /** Requests for this route use the fast path, which bypasses Node's HTTP server. */
-  readonly isFrequent?: true;
+  readonly usesFastPath?: true;
 }
 
 /** Extracts the headers that the gate checks from a request parsed by Node. */

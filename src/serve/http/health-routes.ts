@@ -1,5 +1,5 @@
 import type { Users } from '../../access/users.ts';
-import { unlessOutside } from '../../base/chain-policy.ts';
+import { ignoreNotInChain } from '../../base/chain-policy.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Database } from '../../db/database.ts';
 import { NO_BOUNDS } from '../../db/request.ts';
@@ -65,7 +65,7 @@ async function checkParts(
   lines.push('[+]store ok');
   if (parameters.sync) {
     try {
-      await database.caughtUp(parameters.timeoutMs).catch(unlessOutside);
+      await database.caughtUp(parameters.timeoutMs).catch(ignoreNotInChain);
     } catch (error) {
       fails(`[+]sync ${messageOf(error)}`);
       return;

@@ -79,8 +79,8 @@ export class NodeAnswer implements StreamPort, Reader {
     this.#response.once(event, left);
   }
 
-  whenLeft(left: () => void): void {
-    this.#tracker.whenLeft(this.#socket, left);
+  onDisconnect(left: () => void): void {
+    this.#tracker.onDisconnect(this.#socket, left);
   }
 
   setTimeout(ms: number): void {

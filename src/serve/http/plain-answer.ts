@@ -16,7 +16,7 @@ export interface PlainAnswerOptions {
   readonly socket: Socket;
   /** The idle timeout announced in the `Keep-Alive` header. */
   readonly keepAliveTimeoutMs: number;
-  readonly whenLeft: (left: () => void) => void;
+  readonly onDisconnect: (left: () => void) => void;
   /** Called once the response is written. `keepsAlive` says whether more requests may follow. */
   readonly onEnd: (keepsAlive: boolean) => void;
 }
@@ -71,7 +71,7 @@ export class PlainAnswer implements StreamPort, Reader {
   }
 
   stream(): never {
-    throw new Error('Cannot stream a response on a route marked isFrequent');
+    throw new Error('Cannot stream a response on a route marked usesFastPath');
   }
 
   get closed(): boolean {
@@ -82,8 +82,8 @@ export class PlainAnswer implements StreamPort, Reader {
     this.#left = left;
   }
 
-  whenLeft(left: () => void): void {
-    this.#options.whenLeft(left);
+  onDisconnect(left: () => void): void {
+    this.#options.onDisconnect(left);
   }
 
   cork(): void {

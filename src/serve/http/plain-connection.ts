@@ -187,8 +187,8 @@ export class PlainConnection {
     this.#last = new PlainAnswer({
       socket: this.#socket,
       keepAliveTimeoutMs: this.#options.limits.keepAliveTimeoutMs,
-      whenLeft: (left) => {
-        this.#options.tracker.whenLeft(this.#socket, left);
+      onDisconnect: (left) => {
+        this.#options.tracker.onDisconnect(this.#socket, left);
       },
       onEnd: (keepsAlive) => {
         this.#sinceMs = performance.now();

@@ -27,7 +27,7 @@ export interface PlainConnectionsOptions {
 }
 
 /** How often connections are checked for idle and request timeouts. */
-const LOOK_MS = 1_000;
+const CHECK_INTERVAL_MS = 1_000;
 
 /** All connections that Node's HTTP server has not taken over. */
 export class PlainConnections {
@@ -50,7 +50,7 @@ export class PlainConnections {
     this.#connections.add(connection);
     this.#timer ??= setInterval(() => {
       this.#look();
-    }, LOOK_MS).unref();
+    }, CHECK_INTERVAL_MS).unref();
   }
 
   /** Stops the timeout checks. Does not close any connection. */

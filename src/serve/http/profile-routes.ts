@@ -39,7 +39,7 @@ export function profileRoutes(answers: Answers): Readonly<Record<string, Route>>
   const profile = alone(async ({ response, target }) => {
     const seconds = secondsIn(target);
     const left = new AbortController();
-    response.whenLeft(() => {
+    response.onDisconnect(() => {
       left.abort();
     });
     const text = await takeCpuProfile(seconds * 1000, left.signal);

@@ -163,7 +163,7 @@ export class WriteQueue {
       reject(queueFull());
     };
     const timer = setTimeout(giveUp, timeoutMs);
-    client.whenLeft(giveUp);
+    client.onDisconnect(giveUp);
     return await promise.finally(() => clearTimeout(timer));
   }
 

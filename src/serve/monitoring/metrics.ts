@@ -129,7 +129,7 @@ function writeCluster(out: Exposition, node: NodeReport): void {
   out.counter(
     'quorlite_snapshots_sent_total',
     'Database snapshots sent to other nodes.',
-    measures.copiesSent,
+    measures.snapshotsSent,
   );
   out.counter(
     'quorlite_snapshots_installed_total',

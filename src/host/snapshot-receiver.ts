@@ -24,7 +24,7 @@ export interface IntakePort {
 }
 
 /** Receives snapshots in chunks, and resumes after a lost connection. */
-export class Intake {
+export class SnapshotReceiver {
   readonly #group: GroupId;
   readonly #store: SnapshotStore;
   readonly #port: IntakePort;

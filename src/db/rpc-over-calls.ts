@@ -1,10 +1,10 @@
 import { NO_BYTES } from '../base/bytes.ts';
 import type { GroupId } from '../base/ids.ts';
 import type { Calls } from '../peer/calls.ts';
-import type { Answer, Questions } from './questions.ts';
+import type { RpcOutcome, Rpc } from './rpc.ts';
 
 /** Adapts the node's RPC layer so that it sends and handles the requests of a single group. */
-export function questionsOver(calls: Calls, group: GroupId): Questions {
+export function questionsOver(calls: Calls, group: GroupId): Rpc {
   return {
     ask: ({ to, topic, body, timeoutMs }, done) =>
       calls.call(to, { group, topic, body, timeoutMs }, (result) => {
@@ -21,7 +21,7 @@ export function questionsOver(calls: Calls, group: GroupId): Questions {
 function classifyFailure(
   code: 'not-connected' | 'overloaded' | 'refused' | 'timeout' | 'disconnected' | 'stopping',
   reason: string,
-): Answer {
+): RpcOutcome {
   switch (code) {
     case 'not-connected':
     case 'overloaded':

@@ -5,10 +5,10 @@ import type { CallHandler } from '../peer/calls.ts';
  * A callback that responds to another node's request. Call it exactly once. `error` is null on
  * success, and otherwise has the form `code: message`.
  */
-export type Ask = (error: string | null, body: Uint8Array) => void;
+export type Respond = (error: string | null, body: Uint8Array) => void;
 
 /** The outcome of a request to another node. */
-export type Answer =
+export type RpcOutcome =
   /** The request was not sent, so it had no effect. */
   | { readonly kind: 'not-sent'; readonly reason: string }
   /** The request was sent but got no response, so it may have been executed. */
@@ -17,7 +17,7 @@ export type Answer =
   | { readonly kind: 'answered'; readonly error: string | null; readonly body: Uint8Array };
 
 /** An RPC interface between the replicas of one database on different nodes. */
-export interface Questions {
+export interface Rpc {
   /**
    * Sends a request, and passes the outcome to `done`. Returns a function that asks the peer to
    * cancel the request. `done` is called even after a cancellation.
@@ -29,7 +29,7 @@ export interface Questions {
       readonly body: Uint8Array;
       readonly timeoutMs: number;
     },
-    done: (answer: Answer) => void,
+    done: (answer: RpcOutcome) => void,
   ): () => void;
   handle(topic: number, handler: CallHandler): void;
 }

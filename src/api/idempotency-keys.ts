@@ -18,7 +18,7 @@ interface Session {
  * Assigns idempotency keys to a client's requests, so that a retried request is executed only once.
  * Nodes keep each response until the client confirms that it has received it.
  */
-export class RequestNames {
+export class IdempotencyKeys {
   readonly #newestIndex: () => Promise<number>;
   #session = newSession(0);
 

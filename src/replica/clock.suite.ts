@@ -1,1 +1,0 @@
-export { ManualClock } from '../base/manual-clock.ts';
