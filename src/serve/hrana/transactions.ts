@@ -26,11 +26,16 @@ export function mayBegin({ sql }: Statement): boolean {
   return MAY_BEGIN.test(sql);
 }
 
+/** Returns whether the statement might end a transaction. */
+export function mayEnd({ sql }: Statement): boolean {
+  return MAY_END.test(sql);
+}
+
 /** Returns whether all statements run in a transaction that stays open, so none is committed. */
 export function commitNothing(statements: readonly Statement[], isOpen: boolean): boolean {
   const [first] = statements;
   const begins = first !== undefined && first.condition === undefined && BEGIN.test(first.sql);
-  return (isOpen || begins) && !statements.some(({ sql }) => MAY_END.test(sql));
+  return (isOpen || begins) && !statements.some(mayEnd);
 }
 
 /**

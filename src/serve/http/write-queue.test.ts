@@ -164,3 +164,20 @@ test('a queued transaction whose reply was lost is not reported as written', asy
   const { written } = await queue.add(plainStatement('a'), 60_000, new WaitingReader());
   assert.equal(await written, 'reply not kept');
 });
+
+test('a queued request cannot end the transaction of other requests', async () => {
+  const database = new FakeDatabase();
+  const batches: string[][] = [];
+  database.onData = ({ request: { work } }) => {
+    batches.push(work.statements.map(({ sql }) => sql));
+    return Promise.resolve(replyOf(work.statements.map(() => OK).join()));
+  };
+  const queue = queueOf(database, { transaction: true, batchSize: 4 });
+  const added = await Promise.all(
+    ['a', "b 'begin'", 'ROLLBACK', 'c'].map((sql) =>
+      queue.add(plainStatement(sql), 60_000, new WaitingReader()),
+    ),
+  );
+  await Promise.all(added.map(({ written }) => written));
+  assert.deepEqual(batches, [['a', "b 'begin'"], ['ROLLBACK'], ['c']]);
+});

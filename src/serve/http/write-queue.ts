@@ -9,6 +9,7 @@ import type { TableRights } from '../../command/table-rights.ts';
 import type { Database } from '../../db/database.ts';
 import { replyFailure } from '../../result/failure.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../../result/format.ts';
+import { mayBegin, mayEnd } from '../hrana/transactions.ts';
 import { requestKey } from '../idempotency.ts';
 import { errorsIn, resultsIn } from './results.ts';
 
@@ -63,8 +64,7 @@ const FINAL: ReadonlySet<ErrorCode> = new Set([
   'forgotten',
 ]);
 
-/** Matches SQL that may leave a transaction open, which would affect the rest of the batch. */
-const BEGINS = /\b(?:begin|savepoint)\b/i;
+/** Follows a request that may leave a transaction open, to protect the rest of the batch. */
 const ROLLBACK: Statement = {
   sql: 'ROLLBACK',
   positional: [],
@@ -149,7 +149,7 @@ export class WriteQueue {
     timeoutMs: number,
     client: Reader,
   ): Promise<Accepted> {
-    const mayStayOpen = statements.some(({ sql }) => BEGINS.test(sql));
+    const mayStayOpen = !this.#options.transaction && statements.some(mayBegin);
     const all = mayStayOpen ? [...statements, ROLLBACK] : statements;
     const bytes = checkWork(this.#workOf(all));
     if (!this.#isFull(bytes)) return this.#push(all, bytes);
@@ -236,6 +236,9 @@ export class WriteQueue {
   #nextBatch(): readonly Queued[] {
     let [count, bytes, statements] = [0, 0, 0];
     for (const queued of this.#queue.slice(0, this.#options.batchSize)) {
+      // A COMMIT or ROLLBACK would end the batch's transaction, so such a request runs alone.
+      if (this.#options.transaction && queued.statements.some(mayEnd))
+        return this.#queue.slice(0, Math.max(1, count));
       bytes += queued.bytes;
       statements += queued.statements.length;
       if (count > 0 && (bytes > WORK_BYTES_MAX || statements > STATEMENTS_MAX)) break;
