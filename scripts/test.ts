@@ -6,6 +6,7 @@
 //   npm test -- --test-only src/raft  flags go to `node --test`
 
 import { spawn } from 'node:child_process';
+import { constants, getPriority, setPriority } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -18,11 +19,12 @@ import { type Job, jobsOf, runJobs } from './testing/schedule.ts';
 
 const FLAGS = {
   units: ['--test-isolation=none', '--test-timeout=60000'],
+  simulated: ['--test-isolation=none'],
   integration: ['--test-timeout=300000'],
 } as const;
 
 /** The time limit of a job, so that a hanging test cannot block the run. */
-const JOB_MINUTES_MAX = 20;
+const JOB_MINUTES_MAX = 45;
 
 interface Outcome {
   readonly ok: boolean;
@@ -40,11 +42,13 @@ const plan = planTests(process.argv.slice(2), (path) => listFiles(ROOT, path));
 const startedMs = performance.now();
 let counts = NO_COUNTS;
 let ok = true;
-await runJobs(jobsOf(plan), async (job) => {
+const run = async (job: Job): Promise<void> => {
   const outcome = await runFiles(job);
   counts = addCounts(counts, outcome.counts);
   ok &&= outcome.ok;
-});
+};
+const simulated: Job = { kind: 'simulated', files: plan.simulated, jobsMax: Infinity };
+await Promise.all([runJobs(jobsOf(plan), run), plan.simulated.length > 0 ? run(simulated) : null]);
 if (counts.tests === 0) {
   console.error('✖ No test ran. Name a folder or a file with *.test.ts in it.');
   ok = false;
@@ -55,13 +59,15 @@ process.exitCode = ok ? 0 : 1;
 
 /** Runs `files` in a child process. A child that exits without reporting counts has failed. */
 async function runFiles({ kind, files }: Job): Promise<Outcome> {
-  const name = kind === 'units' ? kind : `tests of ${files.join()}`;
+  const name = kind === 'integration' ? `tests of ${files.join()}` : `job "${kind}"`;
   const reporter = fileURLToPath(new URL('./testing/reporter.ts', import.meta.url));
   const args = ['--test', `--test-reporter=${reporter}`, ...FLAGS[kind], ...plan.flags, ...files];
   const child = spawn(process.execPath, args, {
     cwd: ROOT,
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
   });
+  if (kind === 'simulated' && child.pid !== undefined)
+    setPriority(child.pid, Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
   let counts: Counts | undefined;
   child.on('message', (message) => {
     counts = message as Counts;

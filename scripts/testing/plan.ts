@@ -1,5 +1,7 @@
 /** What one call of `npm test` runs. */
 export interface Plan {
+  /** Tests that use only simulated time. They run at low priority, beside all other tests. */
+  readonly simulated: readonly string[];
   /** The unit test files. Each inner list runs in one process. */
   readonly units: readonly (readonly string[])[];
   /** Files that each get a process of their own: everything under `test/`. */
@@ -17,6 +19,9 @@ const FOLDERS: readonly string[] = ['src', 'sim', 'scripts', 'test/cluster', 'te
 /** Selects the tests in all other folders of `test/`. Most of them start many processes. */
 const LONG = '--long';
 
+/** Matches the test files that need much CPU time, but pass however slowly they run. */
+const SIMULATED = /^(sim\/|src\/storage\/journal-)/;
+
 /**
  * Turns command line arguments into a plan: paths are files or folders, the rest are flags.
  *
@@ -31,8 +36,9 @@ export function planTests(
   const named = (paths.length === 0 ? FOLDERS : paths).flatMap((path) => list(path));
   const files = args.includes(LONG) ? list('test').filter((file) => !named.includes(file)) : named;
   const tests = [...new Set(files)].filter((file) => file.endsWith('.test.ts'));
-  const units = tests.filter((file) => !file.startsWith('test/'));
+  const units = tests.filter((file) => !file.startsWith('test/') && !SIMULATED.test(file));
   return {
+    simulated: tests.filter((file) => SIMULATED.test(file)),
     units: Array.from({ length: PROCESSES }, (_, process) =>
       units.filter((_, at) => at % PROCESSES === process),
     ),

@@ -7,10 +7,7 @@ import type { EventData } from 'node:test';
 import type { TestEvent } from 'node:test/reporters';
 import { inspect } from 'node:util';
 
-/**
- * If no test has run for this long and the process is still alive, it has leaked a handle. No test
- * runs while the test files load either, and that can take half a minute on a busy machine.
- */
+/** A process that is still alive this long after its last test has leaked a handle. */
 const LEAK_AFTER_MS = 120_000;
 
 /** How much of a file's output is kept, to be printed if the file fails. */
@@ -21,8 +18,10 @@ const OUTPUT_CHARACTERS_MAX = 20_000;
 export default async function* report(events: AsyncIterable<TestEvent>): AsyncGenerator<string> {
   const outputs = new Map<string, string>();
   const running = new Set<string>();
+  // Before the first test, the process may still be loading test files.
+  let hasStarted = false;
   const leak = setTimeout(() => {
-    if (running.size === 0) failOnLeak();
+    if (hasStarted && running.size === 0) failOnLeak();
     else leak.refresh();
   }, LEAK_AFTER_MS).unref();
 
@@ -30,6 +29,7 @@ export default async function* report(events: AsyncIterable<TestEvent>): AsyncGe
     leak.refresh();
     switch (event.type) {
       case 'test:dequeue':
+        hasStarted = true;
         running.add(keyOf(event.data));
         break;
       case 'test:complete':

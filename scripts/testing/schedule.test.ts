@@ -8,7 +8,7 @@ test('jobsOf() has each file once: units, tests that wait, then the longest', ()
   const integration = ['cluster/dev', 'fault/bulk', 'fault/kill', 'library/live'].map(
     (name) => `test/${name}.test.ts`,
   );
-  const jobs = jobsOf({ units: [['a', 'b'], []], integration, flags: [] });
+  const jobs = jobsOf({ simulated: [], units: [['a', 'b'], []], integration, flags: [] });
   assert.deepEqual(
     jobs.map(({ files, jobsMax }) => `${files.join()} ${jobsMax}`),
     [

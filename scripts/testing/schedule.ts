@@ -2,7 +2,7 @@ import { type Plan, PROCESSES } from './plan.ts';
 
 /** Test files for one `node --test`. */
 export interface Job {
-  readonly kind: 'units' | 'integration';
+  readonly kind: 'units' | 'simulated' | 'integration';
   readonly files: readonly string[];
   /** How many jobs may run while this one does, itself included. */
   readonly jobsMax: number;

@@ -9,7 +9,9 @@ import { QuorliteError } from '../base/errors.ts';
  * down, any outgoing connection could take its port if it were ephemeral, even the connection of a
  * peer that is trying to reach that port.
  */
-const FREE_PORTS = { low: 12_000, high: 32_000 };
+const FREE_PORTS = { low: 22_000, high: 32_000 };
+/** A lock cannot use the UDP port with the same number, because gossip discovery listens on it. */
+const LOCK_OFFSET = 10_000;
 const TRIES_MAX = 1000;
 const HOST = '127.0.0.1';
 
@@ -45,13 +47,13 @@ export async function findFreePorts(
 }
 
 /**
- * Reserves a TCP port by binding the UDP port with the same number. The operating system releases
- * this lock when the process exits. Returns null if the port is already reserved.
+ * Reserves a TCP port by binding a UDP port that serves as its lock. The operating system releases
+ * the lock when the process exits. Returns null if the port is already reserved.
  */
 async function lockPort(port: number): Promise<Socket | null> {
   const socket = createSocket('udp4').unref();
   const { promise, resolve } = Promise.withResolvers<Socket | null>();
   socket.once('error', () => socket.close(() => resolve(null)));
-  socket.bind({ address: HOST, port, exclusive: true }, () => resolve(socket));
+  socket.bind({ address: HOST, port: port - LOCK_OFFSET, exclusive: true }, () => resolve(socket));
   return promise;
 }
