@@ -14,7 +14,7 @@ import { NO_DATA } from '../src/db/no-data.ts';
 import type { TransactionLimits } from '../src/db/open-transactions.ts';
 import { ReadService } from '../src/db/read.ts';
 import { NO_BOUNDS } from '../src/db/request.ts';
-import { questionsOver } from '../src/db/rpc-over-calls.ts';
+import { rpcOver } from '../src/db/rpc-over-calls.ts';
 import type { Rpc } from '../src/db/rpc.ts';
 import { Verification, type Verified, type VerifyRequest } from '../src/db/verify.ts';
 import { Writes, type WrittenReply } from '../src/db/write.ts';
@@ -82,7 +82,7 @@ interface Parts {
 export function makeClientPort(parts: Parts): ClientPort {
   const { participant, replica, calls, clock, machine, executions, setup, random, kind } = parts;
   const { id, group } = participant;
-  const rpc = questionsOver(calls, group.id);
+  const rpc = rpcOver(calls, group.id);
   const reading = makeReading(parts, rpc);
   const common = { self: () => id, replica, rpc, clock };
   const writes = new Writes({

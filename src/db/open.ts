@@ -33,7 +33,7 @@ import { ReplicatedDatabase } from './replicated-database.ts';
 import { replicatedPart } from './replicated-part.ts';
 import { type NodeReport, reportOf, type ReportParts } from './report.ts';
 import type { DatabaseStatus } from './request.ts';
-import { questionsOver } from './rpc-over-calls.ts';
+import { rpcOver } from './rpc-over-calls.ts';
 import { databaseStatus } from './status.ts';
 import { Verification } from './verify.ts';
 import { Writes } from './write.ts';
@@ -385,7 +385,7 @@ export class DatabaseNode {
     const { electionTimeoutMs, trailingBytes, transactionLimits: limits } = this.#options;
     const { replica, transfers } = group;
     const machine = this.#machines.get(group.id) ?? NO_DATA;
-    const rpc = questionsOver(calls, group.id);
+    const rpc = rpcOver(calls, group.id);
     // How long a request waits for a leader. This is long enough for an election to finish.
     const leaderWaitMs = 3 * electionTimeoutMs;
     const self = (): NodeId => host.self.id;

@@ -4,7 +4,7 @@ import type { Calls } from '../peer/calls.ts';
 import type { RpcOutcome, Rpc } from './rpc.ts';
 
 /** Adapts the node's RPC layer so that it sends and handles the requests of a single group. */
-export function questionsOver(calls: Calls, group: GroupId): Rpc {
+export function rpcOver(calls: Calls, group: GroupId): Rpc {
   return {
     ask: ({ to, topic, body, timeoutMs }, done) =>
       calls.call(to, { group, topic, body, timeoutMs }, (result) => {

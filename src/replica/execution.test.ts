@@ -371,3 +371,22 @@ test('a command that continues after its COMMIT is not reported as rolled back',
   group.heal();
   assert.deepEqual([outcomes, machine.counts], [['unknown'], { x: 1 }]);
 });
+
+test('a transaction executes nothing between the loss of leadership and the next drain()', () => {
+  const { group, leader } = led();
+  const transaction: Transaction = { state: 'none' };
+  leader.proposeIn(transaction, []);
+  group.clock.settle();
+  leader.machine.finishLong();
+  group.clock.settle();
+  // The leader steps down, because time passes and no follower responds.
+  const { core } = leader.replica;
+  while (core.role === 'leader') {
+    group.clock.pass(100);
+    core.tick(group.clock.now());
+  }
+  const outcomes = leader.proposeIn(transaction, ['x']);
+  assert.equal(leader.machine.isBusy, false);
+  group.clock.settle();
+  assert.deepEqual(outcomes, ['refused ended']);
+});

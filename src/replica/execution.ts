@@ -117,7 +117,7 @@ export class Execution {
    */
   resume(pending: Pending): void {
     const { transaction, done } = pending;
-    if (transaction === undefined || transaction !== this.#open) {
+    if (transaction === undefined || transaction !== this.#open || this.#core.role !== 'leader') {
       this.#clock.defer(() => {
         this.#refuse([{ done }], 'ended');
       });
