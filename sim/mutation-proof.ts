@@ -30,6 +30,10 @@ export function findMutation(mutation: Mutation, seedsMax: number = mutation.see
     const mutated = { ...plan, setup, faults };
     const { failure } = run(mutated, { mutation });
     if (failure === null) continue;
+    assert(
+      !failure.message.startsWith('TypeError'),
+      () => `The bug ${mutation.name} no longer fits the code that it changes: ${failure.message}`,
+    );
     const healthy = run(mutated).failure;
     assert(
       healthy === null,
